@@ -111,7 +111,9 @@ def _form(console: Console, *, is_admin: bool, has_roles: bool) -> None:
         lasts = st.selectbox("Lifetime", LIFETIMES, key="key_lasts")
         if not (is_admin or (role and namespace)):
             st.caption("This key belongs to you, and never has more permissions than you do.")
-        if st.button("Create key", type="primary", icon=":material/key:"):
+        if st.button(
+            "Create key", type="secondary" if is_admin else "primary", icon=":material/key:"
+        ):
             document: types.KeyRequest = {"name": name}
             if namespace:
                 document["namespaces"] = [namespace]

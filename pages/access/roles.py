@@ -9,6 +9,7 @@ from typing import Any, Final
 import streamlit as st
 
 from app.console.session import Console
+from app.console.table import by_column, static_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
 from engine.guard.roles import BUILT_IN
@@ -29,14 +30,15 @@ def role_choice(console: Console, label: str, default: str, *, key: str) -> str:
 
 def roles(console: Console) -> None:
     """Show the permissions of a role, and the users and API keys that have a permission."""
-    left, right = st.columns(2)
+    left, right = st.columns(2, gap="large")
     with left, section("Role permissions", key="role_permits"):
         by_name = all_roles(console)
         name = st.selectbox("Role", list(by_name), key="role_shown", bind="query-params")
         role = by_name[name]
         st.caption(plain(role["description"]))
-        for subject, verbs in _permitted_verbs(role).items():
-            st.markdown(f"**{subject}** &nbsp; {', '.join(verbs)}")
+        rows = [(subject, ", ".join(verbs)) for subject, verbs in _permitted_verbs(role).items()]
+        values = by_column(["resource", "permitted"], rows)
+        static_table(values, key="role_table", noun="resource", wrapped=["permitted"])
         if role["tags"]:
             st.caption(f"This role can change only jobs tagged {plain(', '.join(role['tags']))}.")
         if role["not_own"]:

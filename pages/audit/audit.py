@@ -84,7 +84,7 @@ def render(console: Console) -> None:
 
 def _filters(console: Console, period: TimeRange) -> dict[str, Any]:
     """Show the audit log filters, which are stored in the URL, and return their values."""
-    with st.container(horizontal=True, vertical_alignment="center", key="filters_audit"):
+    with st.container(horizontal=True, vertical_alignment="center"):
         filters: dict[str, Any] = {
             "q": _field("Search", "audit_words", "Search", 200),
             "user_id": _field("User", "audit_who", "User", 140),
@@ -230,7 +230,7 @@ def _proof(console: Console) -> None:
         st.markdown(f"{VERDICTS[status['verified']]} {plain(reason)}")
         if head is not None:
             st.markdown(
-                f"{head['size']:,} records signed at "
+                f"{counted(head['size'], 'record')} signed at "
                 f"{clock(head['signed_at'], console.zone)} by the key "
                 f"`{head['fingerprint']}`"
             )

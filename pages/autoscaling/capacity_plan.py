@@ -16,7 +16,7 @@ from app.console.table import Column, table
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, percent, plain
-from app.console.widgets.layout import header, section
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import edit_link, status_actions
 from engine.core.english import counted
 
@@ -39,10 +39,14 @@ def render(console: Console) -> None:
     scaler = _scaler(console)
     namespaces = [console.namespace] if console.namespace else None
     plan = console.client.capacity.plan(scaler=scaler, namespace=namespaces)
-    with summary:
-        panel(parts.answer(*_summary(plan)), key="capacity_summary")
-    _plan(console, plan)
-    _hours(console, plan["hours"])
+    if plan["runs"] or plan["most"]:
+        with summary:
+            panel(parts.answer(*_summary(plan)), key="capacity_summary")
+        _plan(console, plan)
+        _hours(console, plan["hours"])
+    else:
+        hint = "Once a job is scheduled, this page shows how many workers its runs need."
+        empty_state("No runs are due in the next day", hint, key="capacity")
     _backtest(console, scaler, namespaces)
 
 
@@ -95,7 +99,7 @@ def _hours(console: Console, hours: list[types.CapacityHour]) -> None:
             Column("From", lambda hour: clock(hour["at"], console.zone)),
             Column("Workers", itemgetter("workers"), order=itemgetter("workers"), style="number"),
             Column("Runs", itemgetter("runs"), order=itemgetter("runs"), style="number"),
-            Column("Busiest jobs", lambda hour: _names(hour["jobs"]), style="prose"),
+            Column("Busiest jobs", lambda hour: _names(hour["jobs"]), style="prose", is_minor=True),
         ]
         identify = itemgetter("at", "at")
         table(console, hours, columns, key="hours", noun="hour", identify=identify, page_size=12)

@@ -146,6 +146,9 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
 
 
 def _total(summary: types.CostSummary) -> None:
+    if not summary["execution_count"] and not summary["total_cost"]:
+        panel(parts.answer("Nothing ran in this period."), key="cost_total")
+        return
     trend = summary["trend"]
     total = f"{counted(summary['execution_count'], 'run')} cost {dollars(summary['total_cost'])}."
     change = (

@@ -126,7 +126,8 @@ def _table(
         actions=job_actions(console),
         filters=filters,
         empty="No job matches. Change the search, the filters or the namespace."
-        * bool(is_filtered),
+        if is_filtered
+        else "Jobs that you create or import are listed here.",
         page_size=PAGE_SIZE,
         default_sort=TROUBLE_FIRST,
         is_main=True,
@@ -134,7 +135,7 @@ def _table(
     if jobs.health_counts is not None:
         show_answer(*health_summary(jobs.health_counts))
         if not is_filtered and not any(jobs.health_counts.values()):
-            first_job(console)
+            first_job(console, is_primary=False)
 
 
 def health_summary(counts: Mapping[str, int]) -> tuple[str, str]:

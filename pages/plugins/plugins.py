@@ -11,7 +11,7 @@ from app.console.session import Console
 from app.console.table import Column, by_column, static_table, value_table
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import empty_state, header, section
+from app.console.widgets.layout import empty_state, header, more_menu, section
 from app.console.widgets.states import select_status
 from app.features.plugins.protocol import HOOKS
 from app.features.plugins.upload import upload_module
@@ -37,11 +37,10 @@ def render(console: Console) -> None:
     with header(
         "Integrations", "modules that validate jobs and transform their requests and responses"
     ):
-        if st.button("Refresh", icon=":material/refresh:"):
-            st.rerun()
         if console.may("plugin:create"):
             with st.popover("Add a plugin", icon=":material/upload:"):
                 _upload(console)
+        more_menu({"Refresh": st.rerun}, key="plugins")
     if data["lacking"]:
         st.warning(f"Plugins cannot run on this node: {plain(data['lacking'])}")
     if data["plugins"]:

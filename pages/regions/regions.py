@@ -115,7 +115,7 @@ def _how_to_join() -> None:
         key="regions",
     )
     with section("Join regions", "run this on each cluster, using your own names", key="join"):
-        st.code(JOIN, language="bash")
+        st.code(JOIN, language="bash", wrap_lines=True)
 
 
 def _notices(console: Console, response: types.RegionStates) -> None:

@@ -64,7 +64,7 @@ def _list(
 ) -> None:
     with header("All resources", "every kind of configuration except jobs, as a form and as YAML"):
         actions = st.container(width="content")
-    with st.container(horizontal=True, vertical_alignment="center", key="filters_resources"):
+    with st.container(horizontal=True, vertical_alignment="center"):
         kind = _select_kind(console, kinds.values())
         query = st.text_input(
             "Filter",

@@ -66,7 +66,7 @@ def render(console: Console) -> None:
                 console.go("resources", id=f"bin/{name}")
             destructive_actions(console, name, request_bin)
     if request_bin["capture_path"]:
-        st.code(console.client.url + request_bin["capture_path"], language=None)
+        st.code(console.client.url + request_bin["capture_path"], language=None, wrap_lines=True)
     latest = _captures(console, name)
     st.fragment(run_every=PACE, key="webhooks")(_poll_for_captures)(console, name, latest)
     if chosen := st.query_params.get(CHOSEN):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 import streamlit as st
 from streamlit.delta_generator import DeltaGenerator
@@ -99,7 +99,7 @@ def empty_state(title: str, text: str, *, key: str) -> None:
         st.caption(text, text_alignment="center")
 
 
-def first_job(console: Console) -> None:
+def first_job(console: Console, *, is_primary: bool = True) -> None:
     """Show three ways to get started: create a job, import a crontab or load the demo."""
     if not console.may("job:create"):
         hint = (
@@ -107,23 +107,18 @@ def first_job(console: Console) -> None:
         )
         empty_state("There are no jobs that you may see", hint, key="no_jobs")
         return
-    create, bring, explore = st.columns(3)
-    with (
-        create,
-        _getting_started_card(
-            "Create a job",
-            "All you need is a name, a schedule, and a command or URL.",
-            key="create",
-        ),
-    ):
-        if st.button("Create your first job", type="primary", icon=":material/add:"):
+    create, bring, explore = st.container(key="first_job").columns(3, gap="large")
+    with create, section("Create a job", key="first_create"):
+        st.caption("A name, a schedule, and a command or URL.")
+        style: Final = "primary" if is_primary else "secondary"
+        if st.button("Create your first job", type=style, icon=":material/add:"):
             console.go("editor")
-    caption = "Paste or upload a crontab, and preview the job for each line before you import it."
-    with bring, _getting_started_card("Import your crontab", caption, key="bring"):
+    with bring, section("Import your crontab", key="first_import"):
+        st.caption("Preview the job for each line first.")
         if st.button("Import a crontab", icon=":material/terminal:"):
             console.go("import_wizard")
-    caption = "A fictional company with 90 days of synthetic history."
-    with explore, _getting_started_card("Explore the demo", caption, key="look"):
+    with explore, section("Explore the demo", key="first_demo"):
+        st.caption("A fictional company with 90 days of history.")
         _demo_button(console)
 
 
@@ -147,14 +142,6 @@ def _demo_button(console: Console) -> None:
             loaded = console.attempt(partial(console.client.demo.load, company=True), "Demo loaded")
         if loaded is not None:
             st.rerun()
-
-
-def _getting_started_card(title: str, text: str, *, key: str) -> Any:
-    """Return the card for one way to get started. The caller adds its button."""
-    box = st.container(border=True, height="stretch", key=f"first_{key}")
-    box.markdown(f"**{title}**")
-    box.caption(text)
-    return box
 
 
 def confirm_button(

@@ -148,7 +148,7 @@ def open_in_sql(
 def links_row() -> Any:
     """Return the container for the links below a chart."""
     return st.container(
-        horizontal=True, horizontal_alignment="right", vertical_alignment="center", gap="xsmall"
+        horizontal=True, horizontal_alignment="right", vertical_alignment="center", gap="small"
     )
 
 
