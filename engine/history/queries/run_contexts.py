@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable, fetch_all
+from engine.history.storage.run_index import run_positions
 from engine.history.storage.sqlfiles import sql
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.context import RunContext, Trigger, first_context
 from engine.model.runs.inputs import MARK
+
+INDEXED_RUNS_MAX: Final = 12
+"""For more runs, one scan is quicker than looking each one up."""
+_INDEX_MAX: Final = 2**63 - 1
 
 
 class _Origin(NamedTuple):
@@ -38,24 +43,35 @@ def contexts_of(history: Readable, runs: Collection[ExecutionId]) -> dict[Execut
 
     For a run from before log format level 5, it is rebuilt from what was recorded.
     """
+    indexes = _index_range(history, runs)
     stored = {
         run: msgspec.json.decode(data) | columns
-        for run, columns, data in _rows(history, "run_contexts", runs)
+        for run, columns, data in _rows(history, "run_contexts", runs, **indexes)
     }
     split = [run for run, fields in stored.items() if "has_parts" in fields]
     for run, text in _rows(history, "run_context_parts", split):
         stored[run]["sealed"] += text
     contexts = {run: msgspec.convert(fields, RunContext) for run, fields in stored.items()}
-    origins = [_Origin(*row) for row in _rows(history, "run_origins", {*runs} - contexts.keys())]
+    others = {*runs} - contexts.keys()
+    origins = [_Origin(*row) for row in _rows(history, "run_origins", others, **indexes)]
     sources = {origin.replay_of or origin.parent for origin in origins} - {""}
     earlier = contexts_of(history, sources) if sources else {}
     return contexts | {origin.id: _rebuilt(origin, earlier) for origin in origins}
 
 
-def _rows(history: Readable, query: str, runs: Collection[ExecutionId]) -> list[Any]:
+def _index_range(history: Readable, runs: Collection[ExecutionId]) -> dict[str, int]:
+    """Return the range of log indexes that has the runs' rows, so that not all IDs are scanned."""
+    if not 0 < len(runs) <= INDEXED_RUNS_MAX:
+        return {"first": 0, "last": _INDEX_MAX}
+    with history.cursor() as db:
+        indexes = [index for run in runs for index, _ in run_positions(db, run)]
+    return {"first": min(indexes, default=1), "last": max(indexes, default=0)}
+
+
+def _rows(history: Readable, query: str, runs: Collection[ExecutionId], **others: int) -> list[Any]:
     if not runs:
         return []
-    return fetch_all(history, sql(query), {"ids": [*runs]})
+    return fetch_all(history, sql(query), {"ids": [*runs], **others})
 
 
 def _rebuilt(origin: _Origin, earlier: Mapping[ExecutionId, RunContext]) -> RunContext:

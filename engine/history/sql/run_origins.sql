@@ -1,4 +1,5 @@
 -- What other tables know about the finished runs $ids, which have no recorded context.
+-- Their log indexes are from $first to $last.
 SELECT
     run.id, run.job_id, run.trigger, epoch_us(run.scheduled_time), run.replay_of,
     coalesce(record.data, '{}'),
@@ -15,4 +16,4 @@ SELECT
 FROM executions AS run
 LEFT JOIN workflow_records AS record ON record.run_id = run.id AND record.step = ''
 LEFT JOIN workflow_steps AS part ON part.execution_id = run.id
-WHERE run.id IN (SELECT unnest($ids::VARCHAR[]))
+WHERE run.raft_index BETWEEN $first AND $last AND run.id IN (SELECT unnest($ids::VARCHAR[]))
