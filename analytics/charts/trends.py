@@ -15,11 +15,11 @@ from analytics.charts.aggregation import STATISTICS, RunSql
 from analytics.charts.bins import time_step
 from analytics.charts.period import Period
 from analytics.charts.view_chart import chosen_step
-from analytics.charts.view_sql import job_conditions, literals, measure_of, points_sql
+from analytics.charts.view_sql import job_conditions, literals, points_sql, view_measure
 from engine.core.clock import DAY_US, SECOND_US
 from engine.core.ids import Instant
 from engine.model.parameter import quote_literal
-from engine.model.run_view import Measure, RunView, measure_named
+from engine.model.run_view import RunView, measure_named
 
 TOP_DEFAULT: Final = 16
 VALUES_MAX: Final = 100
@@ -161,19 +161,14 @@ def _step_for(since_us: Instant, period: Period) -> int:
     return time_step(span_s, VALUES_MAX if span_s < VALUES_MAX * 86_400 else 2 * VALUES_MAX)
 
 
-def _measure(view: RunView) -> Measure:
-    measure = measure_of(view.measure)
-    return measure._replace(statistic=view.statistic or measure.statistic)
-
-
 def _statistic(view: RunView) -> str:
-    return STATISTICS[_measure(view).statistic]
+    return STATISTICS[view_measure(view).statistic]
 
 
 def _points(view: RunView, period: Period) -> str:
     """Return the query for a view's runs. A failed run's duration only shows how fast it failed."""
     points = points_sql(view.model_copy(update={"by": "job", "previous": False}), period)
-    measure = _measure(view)
+    measure = view_measure(view)
     has_failures = measure.is_tally or view.measure in ("attempts", "cost", "lateness")
     return points if has_failures else f"{points} AND NOT is_failure"
 
@@ -212,7 +207,7 @@ def _values_sql(subjects: dict[int, _Subject], period: Period) -> str:
 
 
 def _trend(subject: _Subject, times: list[str], values: list[float], period: Period) -> Trend:
-    measure = _measure(subject.view)
+    measure = view_measure(subject.view)
     trend = Trend(
         job_id=subject.job_id,
         job=subject.job,

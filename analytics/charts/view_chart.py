@@ -10,7 +10,13 @@ from msgspec.structs import replace
 
 from analytics.charts.aggregation import CATEGORIES_MAX, SERIES_MAX, Aggregator, RunSql
 from analytics.charts.period import Period
-from analytics.charts.view_sql import grouping_of, job_conditions, measure_of, points_sql
+from analytics.charts.view_sql import (
+    grouping_of,
+    job_conditions,
+    measure_of,
+    points_sql,
+    view_measure,
+)
 from analytics.reports.document import Annotation, Chart
 from engine.core.clock import SECOND_US
 from engine.core.english import counted
@@ -64,8 +70,7 @@ class ViewChart(NamedTuple):
 
 def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
     """Draw a view that names its jobs by their IDs. Without runs, the chart has no labels."""
-    measure = measure_of(view.measure)
-    measure = measure._replace(statistic=view.statistic or measure.statistic)
+    measure = view_measure(view)
     groups_max = CATEGORIES_MAX if view.kind in ("bars", "heatmap") else SERIES_MAX
     groups_max = view.top or groups_max
     points = Aggregator(run, points_sql(view, period), measure, grouping_of(view), groups_max)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from analytics.charts.aggregation import SERIES_MAX, Aggregator, RunSql
 from analytics.charts.period import Period
-from analytics.charts.view_sql import measure_of, points_sql
+from analytics.charts.view_sql import points_sql, view_measure
 from analytics.reports.document import Figure
 from analytics.reports.wording import comparison_note
 from engine.model.run_view import RunView
@@ -22,8 +22,7 @@ class ViewFigure(NamedTuple):
 
 def view_figure(run: RunSql, view: RunView, period: Period) -> ViewFigure:
     """Return a view's measure over the whole period, compared with the previous period."""
-    measure = measure_of(view.measure)
-    measure = measure._replace(statistic=view.statistic or measure.statistic)
+    measure = view_measure(view)
     whole = view.model_copy(update={"kind": "series", "by": "", "against": "", "previous": True})
     points = Aggregator(run, points_sql(whole, period), measure, "", SERIES_MAX)
     nothing = 0 if measure.is_tally and measure.statistic == "total" else None

@@ -54,6 +54,12 @@ def measure_of(name: str, column: str = "metric") -> Measure:
             return Measure(name, column, "bytes" if unit == "bytes" else "exact")
 
 
+def view_measure(view: RunView) -> Measure:
+    """Return a view's measure, with the view's statistic if it has one."""
+    measure = measure_of(view.measure)
+    return measure._replace(statistic=view.statistic or measure.statistic)
+
+
 def title_of(view: RunView) -> str:
     """Return the default title of a view's tile."""
     subject = ", ".join(view.jobs) or view.tag or view.namespace or "all jobs"
