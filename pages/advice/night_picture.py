@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import accumulate
+from math import ceil, inf
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 from zoneinfo import ZoneInfo
@@ -21,6 +23,8 @@ if TYPE_CHECKING:
 
 ROWS_MAX: Final = 20
 TICKS_MAX: Final = 5
+SLOTS_PER_TICK: Final = 5
+"""The load is drawn in slots, because short runs and gaps would be thin lines."""
 _TICK_STEPS_S: Final = (60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 10_800, 21_600)
 _LOAD_WORDS: Final = {"jobs": "at once", "cpu": "cores", "memory": "GiB"}
 
@@ -99,9 +103,10 @@ class NightPicture:
 
     def _load(self, runs: Sequence[Run], look: str) -> Element:
         loads = _loads_between(runs, self.start, self.end)
+        slots = _slot_peaks(loads, self.start, self.end, self._ticks().step / SLOTS_PER_TICK)
         steps = "".join(
             f"H{self._percent(at)}V{100 - 100 * load / (self.peak or 1):.1f}"
-            for at, load in loads.items()
+            for at, load in slots.items()
         )
         area = element(f"path.{look}", d=f"M0 100{steps}H100V100Z")
         drawing = element(
@@ -183,6 +188,22 @@ def _loads(runs: Sequence[Run]) -> Mapping[float, float]:
 
 def _loads_between(runs: Sequence[Run], start: float, end: float) -> Mapping[float, float]:
     return _loads([run for run in runs if _overlaps(run, start, end)])
+
+
+def _slot_peaks(
+    loads: Mapping[float, float], start: float, end: float, slot_s: float
+) -> dict[float, float]:
+    """Return the highest load in each slot of a period, by the slot's start.
+
+    >>> _slot_peaks({0: 2, 5: 3, 6: 1, 20: 0}, 0, 30, 10)
+    {0: 3, 10: 1, 20: 0}
+    """
+    times, values = [-inf, *loads], [0, *loads.values()]
+    starts = (start + index * slot_s for index in range(ceil((end - start) / slot_s)))
+    return {
+        at: max(values[bisect_right(times, at) - 1 : bisect_left(times, at + slot_s)])
+        for at in starts
+    }
 
 
 def _peak_time(runs: Sequence[Run]) -> float:

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 MACHINE, DETAILS = "plan_machine", "plan_details"
 MACHINES_MAX: Final = 8
 APPLY: Final = "Apply the plan"
+_LOCAL_ADDRESSES: Final = ("127.0.0.1:", "localhost:", "[::1]:")
+"""These do not tell the user which machine is meant."""
 _UNITS: Final = {"jobs": "", "cpu": " cores", "memory": " GiB"}
 
 
@@ -123,8 +125,8 @@ def _sentences(plan: types.PlannedNight, machine: str, zone: str) -> tuple[str, 
             f"{datetime.fromisoformat(side['end']).astimezone(ZoneInfo(zone)):%H:%M}"
             for side in (plan["before"], plan["after"])
         )
-        ends = f"still end at {was}" if was == will else f"end at {will} instead of {was}"
-        costs.insert(0, f"they {ends}")
+        ends = f"still ends at {was}" if was == will else f"ends at {will} instead of {was}"
+        costs.insert(0, f"the last one {ends}")
     cost = ", and ".join(costs)
     return f"Moving {counted(_move_count(plan), 'job')} {effect}.", f"{cost[0].upper()}{cost[1:]}."
 
@@ -134,12 +136,13 @@ def _picture(console: Console, plan: types.PlannedNight, machine: str, kept: lis
     is_open = bool(st.query_params.get(DETAILS))
     label = "Hide details" if is_open else "Show details"
     details = link(Link("", {DETAILS: "" if is_open else "true"}), label)
+    caption = "" if machine.startswith(_LOCAL_ADDRESSES) else f"on {machine}"
     if not (_move_count(plan) or kept):
-        return section("Now", f"on {machine}", picture.now(), more=details)
+        return section("Now", caption, picture.now(), more=details)
     planned = picture.planned(kept, partial(toggle_kept, kept))
     return columns(
         "even",
-        section("Now", f"on {machine}", picture.now()),
+        section("Now", caption, picture.now()),
         section("Planned", "click a job to keep its time", planned, more=details),
     )
 

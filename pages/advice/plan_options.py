@@ -67,7 +67,8 @@ def reset_fields() -> None:
 def finish_by_control(finish_by: str) -> None:
     """Show the control for the time by which the jobs must have ended."""
     key = f"finish_by_{finish_by}"
-    with st.popover(f"Finish by {plain(finish_by) or 'any time'}", key=f"open_{key}"):
+    label = f"Finish by {plain(finish_by)}" if finish_by else "Set a deadline"
+    with st.popover(label, key=f"open_{key}"):
         st.text_input(
             "Finish by",
             finish_by,

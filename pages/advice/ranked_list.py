@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -21,6 +22,7 @@ from app.console.panel.parts import (
     menu,
     section,
     toned,
+    wrapped,
 )
 from app.console.session import Console
 from app.console.table import Link
@@ -120,13 +122,10 @@ class _Rows:
 
     def _recommendation(self, row: types.RankedRecommendation) -> Element:
         main, *others = self._buttons(row)
-        reason = sentence(row["reason"])
-        if any(row["gain"].values()):  # the details have its range
-            reason += f" The change {describe_gain({**row, 'gain_range': []})}."
         state: tuple[str, Tone] = ("" if row["enabled"] else "disabled", "muted")
         return item(
             _title(row),
-            toned(reason, tooltip=reason),
+            wrapped(_summary(row), tooltip=sentence(row["reason"])),
             toned("failing", "bad") if row.get("urgent") else toned(*state),
             small_evidence(row),
             main,
@@ -179,6 +178,14 @@ class _Rows:
 
 def _title(row: types.RankedRecommendation) -> str:
     return f"{row['job_name']}: {row['title']}"
+
+
+def _summary(row: types.RankedRecommendation) -> str:
+    """Return the reason's first clause and the gain. The details have the rest, and the range."""
+    if not any(row["gain"].values()):
+        return sentence(row["reason"])
+    clause = re.split(r"[,;:] ", row["reason"])[0]
+    return f"{sentence(clause)} The change {describe_gain({**row, 'gain_range': []})}."
 
 
 def _details(row: types.RankedRecommendation | types.AppliedRecommendation) -> Link:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Schedules", ":material/schedule:", 0, "Schedules", keywords="smart recommendations plan"
+    "Plan", ":material/schedule:", 0, "Schedules", keywords="smart schedules recommendations night"
 )
 
 

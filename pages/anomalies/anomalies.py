@@ -18,12 +18,14 @@ from app.console.widgets.layout import empty_state, header, more_menu, offer_his
 from engine.core.english import counted
 from pages.anomalies import feedback
 from pages.anomalies.charts import DETECTOR, detection_method, scored_runs
-from pages.anomalies.details import show_anomaly
+from pages.anomalies.details import show_anomaly, show_linked_anomaly
+from pages.anomalies.evidence import Evidence, read_evidence
 from pages.anomalies.feedback import CHOSEN
-from pages.anomalies.responses import change_several
+from pages.anomalies.panel_charts import hour_bars
+from pages.anomalies.responses import SECTION, change_several
 from pages.anomalies.wording import anomaly_jobs, anomaly_summary
 from pages.changes.changes import OTHER
-from pages.explore.trend_tiles import read_anomaly_trends, trend_chart
+from pages.explore.trend_tiles import trend_chart
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -56,7 +58,7 @@ def render(console: Console) -> None:
     elif linked := st.query_params.get("finding", ""):
         with header("Anomaly", parent=("Anomalies", partial(console.go, "anomalies"))):
             pass
-        show_anomaly(console, linked)
+        show_linked_anomaly(console, linked)
     else:
         _list_and_chosen(console)
 
@@ -87,16 +89,19 @@ def _list_and_chosen(console: Console) -> None:
     if not anomalies:
         _empty_list(console, analysis)
         if chosen:  # it is still shown after a response has taken it off the list
-            show_anomaly(console, chosen)
+            show_linked_anomaly(console, chosen)
         return
-    trends = read_anomaly_trends(console, [*dict.fromkeys([*(a["id"] for a in anomalies), chosen])])
-    rows, details = st.container(key="anomaly_columns").columns([29, 71], gap="large")
+    evidence = read_evidence(console, anomalies)
+    rows, details = st.container(key="anomaly_columns").columns([32, 68], gap="large")
     with rows:
-        panel(_list(listed, trends, chosen), key="anomalies")
+        panel(_list(listed, evidence, chosen), key="anomalies")
         if analysis["state"] != "current":
             st.caption(f"The list may be incomplete. {analysis['summary']}.")
     with details:
-        show_anomaly(console, chosen, trends)
+        if anomaly := next((row for row in anomalies if row["id"] == chosen), None):
+            show_anomaly(console, anomaly, evidence)
+        else:
+            show_linked_anomaly(console, chosen)
 
 
 def _chosen(anomalies: list[types.Finding], query: Mapping[str, object]) -> str:
@@ -120,16 +125,17 @@ def _rare_actions(
     return actions
 
 
-def _list(listed: types.Findings, trends: Mapping[str, types.Trend], chosen: str) -> Element:
+def _list(listed: types.Findings, evidence: Evidence, chosen: str) -> Element:
     def row(anomaly: types.Finding) -> Element:
-        trend = trends.get(anomaly["id"])
+        trend, runs = evidence.trends.get(anomaly["id"]), evidence.runs.get(anomaly["id"])
         state = "" if anomaly["state"] == "open" else feedback.state_label(anomaly)
         summary = anomaly_summary(anomaly, trend)
+        chart = trend_chart(trend, 24) if trend else None
         return parts.item(
             element("span", anomaly_jobs(anomaly), " ", parts.toned(state)),
-            summary,
-            trend_chart(trend, 24) if trend else None,
-            target=Link("", {CHOSEN: anomaly["id"], DETECTOR: "", OTHER: ""}),
+            parts.wrapped(summary),
+            hour_bars(anomaly, runs["hours"]) if runs else chart,
+            target=Link("", {CHOSEN: anomaly["id"], DETECTOR: "", OTHER: "", SECTION: ""}),
             is_selected=anomaly["id"] == chosen,
         )
 

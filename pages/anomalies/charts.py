@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 import streamlit as st
 
-from analytics.charts.colors import ANNOTATION_COLOR, GREY
 from analytics.charts.model_charts import detector_chart
 from analytics.charts.plot import DOTS, plot
 from analytics.reports.document import Annotation
@@ -46,28 +45,30 @@ def scored_runs(
         return None
 
 
-def anomaly_chart(console: Console, anomaly: types.Finding, trend: types.Trend | None) -> ChartSpec:
-    """Show an anomaly, the time around it and what was expected, and return that view."""
+def marked_view(console: Console, anomaly: types.Finding) -> tuple[ChartSpec, Annotation]:
+    """Return the view of an anomaly and the time around it, and the anomaly's mark in that view."""
     times, ended_at = [], None
     with suppress(ApiError):  # retention may have deleted the runs
         runs = console.client.executions.list(job_id=anomaly["job_id"], limit=RUNS_SAMPLED).first()
         times = sorted(run["scheduled_time"] for run in runs["executions"])
         ended_at = console.client.executions.read(anomaly["execution_id"]).get("completed_at")
-    spec, mark = anomaly_view(anomaly, times, display_now(), console.zone_of(anomaly), ended_at)
+    return anomaly_view(anomaly, times, display_now(), console.zone_of(anomaly), ended_at)
+
+
+def anomaly_chart(console: Console, anomaly: types.Finding) -> None:
+    """Show an anomaly, the time around it and what was expected, as a full chart."""
+    spec, mark = marked_view(console, anomaly)
     try:
         drawn: types.RunChart = spec.request(console, "chart")
     except ApiError as error:  # the user can still respond to the anomaly
         show_error(error)
-        return spec
+        return
     if spec.view.kind == "series":
         _mark_only(drawn["chart"], mark)
-    if trend and trend["usual"] and drawn["chart"].get("joins_runs") and not spec.view.by:
-        _color_the_line(drawn["chart"], mark, *trend["usual"])
     with st.container(gap="xsmall"):
         gesture = show_chart(console, spec, drawn, key=f"anomaly_{anomaly['id']}", height=320)
     if gesture:
         console.go("explore", **gesture.spec.params(console, gesture.selection))
-    return spec
 
 
 def _mark_only(chart: dict[str, Any], anomaly: Annotation) -> None:
@@ -76,28 +77,6 @@ def _mark_only(chart: dict[str, Any], anomaly: Annotation) -> None:
     if chart.pop("marks_only", False):  # only this anomaly concerns all of the jobs
         events = [mark | {"end": mark["start"]} for mark in events]
     chart["annotations"] = [msgspec.to_builtins(anomaly), *events]
-
-
-def _color_the_line(chart: dict[str, Any], anomaly: Annotation, low: float, high: float) -> None:
-    """Show an anomaly in a line through single runs by its color, before the usual range."""
-    labels, (values,) = chart["labels"], chart["series"].values()
-    first, last = (sum(label < at for label in labels) for at in (anomaly.start, anomaly.end))
-    chart["series"] = {
-        "usual": [None if first <= index <= last else value for index, value in enumerate(values)],
-        "unusual": [
-            value if first - 1 <= index <= last + 1 else None for index, value in enumerate(values)
-        ],
-    }
-    chart["colors"] = [GREY, ANNOTATION_COLOR["anomaly"]]
-    chart["bands"] = [
-        {
-            "name": "usual range",
-            "color": GREY,
-            "low": [low] * len(labels),
-            "high": [high] * len(labels),
-        }
-    ]
-    del chart["annotations"][0]
 
 
 def detection_method(console: Console, data: types.Anomalies, until: str | None = None) -> None:

@@ -14,9 +14,9 @@ from app.console.session import Console
 from app.console.table import Item, confirm_each
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
-from app.console.widgets.view_chart import ChartSpec
 from engine.model.workflows.workflow import is_step
 from pages.anomalies import feedback
+from pages.anomalies.charts import DETECTOR, marked_view
 from pages.anomalies.wording import anomaly_jobs
 from pages.jobs.metric_goal import goal_button
 
@@ -31,9 +31,17 @@ CHANGES: Final[dict[Change, tuple[str, str]]] = {
     "reopen": ("open", "Mark this anomaly as open again."),
 }
 """The state to which each change leads, and its effect."""
+MENU: Final = "menu_of_anomaly"
+SECTION: Final = "anomalies_show"
+"""The URL parameter that shows an anomaly's "runs" or "comments"."""
 
 
-def response_buttons(console: Console, anomaly: types.Finding, spec: ChartSpec | None) -> None:
+def is_measured(anomaly: types.Finding) -> bool:
+    """Return whether an anomaly has values to chart, which a change of columns has not."""
+    return anomaly["signal"] != "table"
+
+
+def response_buttons(console: Console, anomaly: types.Finding) -> None:
     """Show the usual next steps, and a menu with the other responses."""
     identity, may_respond = anomaly["id"], console.may("finding:update", anomaly["namespace"])
     note = st.session_state.get(f"note_{identity}", "")
@@ -45,12 +53,13 @@ def response_buttons(console: Console, anomaly: types.Finding, spec: ChartSpec |
         elif may_respond:
             label = "Undo feedback" if anomaly.get("feedback") else "Reopen"
             _change_button(console, anomaly, "reopen", note, label, "secondary")
-        if spec and st.button("Explore", key="finding_explore"):
-            console.go("explore", **spec.params(console))
-        with st.popover("More", key="menu_of_anomaly"), st.container(gap=None):
+        if is_measured(anomaly) and st.button("Explore", key="finding_explore"):
+            console.go("explore", **marked_view(console, anomaly)[0].params(console))
+        with st.popover("More", key=MENU, on_change="rerun"), st.container(gap=None):
             if may_respond and not anomaly.get("feedback"):
                 _responses(console, anomaly, note)
-            _links(console, anomaly, spec)
+            _sections(console, anomaly)
+            _links(console, anomaly)
         if anomaly["imported"]:
             st.caption("Imported: this cluster has no such job.")
         elif anomaly["signal"] in ("metric", "duration"):
@@ -71,8 +80,27 @@ def _responses(console: Console, anomaly: types.Finding, note: str) -> None:
     feedback.other_buttons(console, anomaly, note)
 
 
-def _links(console: Console, anomaly: types.Finding, spec: ChartSpec | None) -> None:
-    if spec and st.button("Open in SQL", type="tertiary", key="finding_sql"):
+def _sections(console: Console, anomaly: types.Finding) -> None:
+    """Show the buttons that add a section below the anomaly, in place of the previous one."""
+
+    def show(params: dict[str, str]) -> None:
+        for name in (SECTION, DETECTOR):
+            st.query_params.pop(name, None)
+        st.query_params.update(params)
+        st.session_state[MENU] = False
+
+    sections = {"Show the runs": {SECTION: "runs"}}
+    if is_measured(anomaly):
+        sections["Show the detection method"] = {DETECTOR: ""}
+    if console.may("discussion:create", anomaly["namespace"]):
+        sections["Add a comment"] = {SECTION: "comments"}
+    for label, params in sections.items():
+        st.button(label, type="tertiary", on_click=show, args=(params,))
+
+
+def _links(console: Console, anomaly: types.Finding) -> None:
+    if is_measured(anomaly) and st.button("Open in SQL", type="tertiary", key="finding_sql"):
+        spec, _ = marked_view(console, anomaly)
         console.go("sql", sql=spec.request(console, "chart")["sql"])
     if not anomaly["imported"] and st.button("Open job", type="tertiary", key="finding_job"):
         console.go("job", id=anomaly["job_id"])

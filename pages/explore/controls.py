@@ -85,8 +85,10 @@ def view_controls(console: Console, period: TimeRange, row: Any) -> dict[str, An
         st.caption("as", width="content")
         _choice("Chart", "kind", KINDS)
         if options & {"statistic", "interval", "top", "scale", "previous"}:
-            with st.popover("Options", type="tertiary", key="explore_options"):
-                _option_controls(fields["measure"], options)
+            menu = st.popover("Options", key="explore_options", on_change="rerun")
+            if menu.open:
+                with menu:
+                    _option_controls(fields["measure"], options)
     # A default stays out of the URL, so that it follows the measure and the type of chart.
     texts = options & {"statistic", "by", "interval", "scale"}
     fields |= {name: _in_url(name) for name in texts}
@@ -192,7 +194,7 @@ def _choice(label: str, field: str, titles: Mapping[str, str], *, has_label: boo
         [*titles],
         format_func=titles.__getitem__,
         label_visibility="visible" if has_label else "collapsed",
-        width="stretch" if has_label else min(260, 48 + 7 * len(titles[value])),
+        width="stretch" if has_label else min(260, 44 + 7 * len(titles[value])),
         **_bound(field, value),
     )
     return value

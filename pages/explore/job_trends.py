@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PER_ROW: Final = 4
+_NUMBERS: Final = ("no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
 
 
 def show_job_trends(console: Console, spec: ChartSpec, found: types.JobTrends) -> None:
@@ -52,23 +53,30 @@ def show_job_trends(console: Console, spec: ChartSpec, found: types.JobTrends) -
             namespace = trend["job"].partition("/")[0] if is_ambiguous else ""
             chart = trend_chart(trend, height, has_axis=has_axis)
             drawn.append(trend_tile(trend, target, namespace, chart))
-        return parts.tiles(PER_ROW, *drawn)
+        return parts.tiles(_per_row(len(drawn)), *drawn)
 
     changed = [trend for trend in found["trends"] if trend["anomaly_id"]]
     others = [trend for trend in found["trends"] if not trend["anomaly_id"]]
+    if len(found["trends"]) < found["jobs"] and not spec.view.top:  # a link leads to the rest
+        others = others[: len(others) // PER_ROW * PER_ROW or None]
     order = "longest first" if found["trends"][0]["unit"] == "ms" else "highest first"
     below = parts.section(
         "Steady" if changed else "Jobs",
         order,
-        tiles(others, 48, has_axis=not changed),
+        tiles(others, 44, has_axis=not changed),
         more=_more(found),
     )
     panel(
         _answer(found, changed, measure_of(spec.view.measure).title),
-        tiles(changed, 88, has_axis=True) if changed else None,
+        tiles(changed, 104, has_axis=True) if changed else None,
         below if others else _more(found),
         key="job_trends",
     )
+
+
+def _per_row(count: int) -> int:
+    """Return how many tiles are in a row, so that a few tiles fill their rows."""
+    return {1: 2, 2: 2, 3: 3, 5: 3, 6: 3}.get(count, PER_ROW)
 
 
 def _more(found: types.JobTrends) -> Element | None:
@@ -98,6 +106,14 @@ def _answer(found: types.JobTrends, changed: Sequence[types.Trend], measure: str
     faster = sum(map(is_good_news, changed))
     slower = len(changed) - faster
     if slower and faster:
-        return parts.answer(f"{counted(slower, 'job')} became slower, and {faster} faster.", aside)
+        return parts.answer(f"{_jobs(slower)} became slower, and {_number(faster)} faster.", aside)
     direction = "slower" if slower else "faster"
-    return parts.answer(f"{counted(len(changed), 'job')} became {direction}.", aside)
+    return parts.answer(f"{_jobs(len(changed))} became {direction}.", aside)
+
+
+def _number(count: int) -> str:
+    return _NUMBERS[count] if count < len(_NUMBERS) else f"{count:,}"
+
+
+def _jobs(count: int) -> str:
+    return f"{_number(count).capitalize()} {'job' if count == 1 else 'jobs'}"

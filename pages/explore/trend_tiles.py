@@ -103,10 +103,15 @@ def change_note(trend: types.Trend) -> str:
 
 def trend_chart(trend: types.Trend, height: int, *, has_axis: bool = False) -> Element:
     """Return a trend's small chart, in which its anomaly has a color."""
+    return small_chart(trend_line(trend, height, has_axis=has_axis))
+
+
+def trend_line(trend: types.Trend, height: int, *, has_axis: bool) -> SmallChart:
+    """Return the data of a trend's chart."""
     times, usual = trend["times"], trend["usual"]
     ticks = dict.fromkeys((times[0], times[len(times) // 2], times[-1]))
     value = amount(trend["value"], trend["unit"])
-    chart = SmallChart(
+    return SmallChart(
         points=[*map(Point, map(_position, times), trend["values"])],
         description=f"{trend['title']} of {trend['job']}: {value} {change_note(trend)}".strip(),
         height=height,
@@ -116,7 +121,6 @@ def trend_chart(trend: types.Trend, height: int, *, has_axis: bool = False) -> E
         ended_at=_position(trend["until"]) if trend["until"] else None,
         x_labels=[Label(_position(at), time_label(trend, at)) for at in ticks if has_axis],
     )
-    return small_chart(chart)
 
 
 def trend_tile(trend: types.Trend, target: Link, caption: str, chart: Element) -> Element:

@@ -23,6 +23,16 @@ def code(text: str) -> Element | None:
     return element("code", text) if text else None
 
 
+def code_block(text: str) -> Element | None:
+    """Return lines that a program wrote, in a box that scrolls if they are many."""
+    return element("pre", text, tabindex="0") if text else None
+
+
+def wrapped(text: str, tooltip: str = "") -> Element:
+    """Return text that continues on another line where a row would cut it off."""
+    return element("span.wrap", text, title=tooltip)
+
+
 def dot(tone: Tone) -> Element:
     """Return the dot before a row. A muted one is an empty ring."""
     return element(f"span.dot.{tone}")

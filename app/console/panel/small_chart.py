@@ -11,7 +11,7 @@ from app.console.panel.elements import Element, element
 from app.console.panel.parts import Tone, link
 from app.console.table import Link
 
-_HEADROOM: Final = 1.08
+HEADROOM: Final = 1.08
 
 
 class Point(NamedTuple):
@@ -70,7 +70,7 @@ def small_chart(chart: SmallChart) -> Element:
     """Return the element that draws a chart."""
     values = [0.0, *(point.y for point in chart.points), *(chart.usual or ())]
     across = _Axis(chart.points[0].x, chart.points[-1].x)
-    down = _Axis(max(values) * _HEADROOM, min(values) * _HEADROOM)
+    down = _Axis(max(values) * HEADROOM, min(values) * HEADROOM)
     drawing = element(
         "svg",
         *_background(chart, across, down),

@@ -135,7 +135,7 @@ def test_another_users_decision_on_an_anomaly_is_not_overwritten(
     if has_feedback := label == "Undo feedback":
         findings.give_feedback(finding.id, {"feedback": "expected"})
     at = node.pages.open_part(
-        "anomalies.responses", "response_buttons", shown := findings.read(finding.id), None
+        "anomalies.responses", "response_buttons", shown := findings.read(finding.id)
     )
     if has_feedback:
         findings.update_status(finding.id, "reopen")

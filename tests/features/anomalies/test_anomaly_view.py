@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from pages.anomalies.anomaly_view import anomaly_view
+from pages.anomalies.wording import failing_hour
 
 AT = datetime(2026, 6, 1, 12, tzinfo=UTC)
 OUTLIER = {
@@ -61,6 +62,12 @@ def test_the_period_has_the_start_of_a_gap_and_the_end_of_a_slow_run():
 def test_a_failing_hour_is_shown_in_the_zone_of_its_job():
     spec, _ = view_of(detector="failing_hour", signal="failures")
     assert (spec.view.by, spec.period.zone) == ("hour", "Asia/Tokyo")
+
+
+@pytest.mark.parametrize(("zone", "hour"), [("Asia/Tokyo", "18:00"), ("UTC", "")])
+def test_a_failing_hour_is_named_only_in_the_present_zone_of_its_job(zone, hour):
+    evidence = f"18:00 to 19:00 {zone}: 34 of 86 runs failed"
+    assert failing_hour(OUTLIER | {"detector": "failing_hour", "evidence": evidence}) == hour
 
 
 def test_a_backfilled_run_is_marked_where_it_ended():

@@ -86,6 +86,12 @@ def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> 
         if anomaly["detector"] == "table_change":  # a lost column has no values to chart
             assert_rendered(app)
             continue
+        if anomaly["detector"] == "failing_hour":
+            assert panel_texts(app, "marked")[-1].startswith(anomaly["evidence"][:5])
+            continue
+        if not charts_of(app):  # a change of level is shown by the color of the panel's line
+            assert panel_texts(app, "warn") + panel_texts(app, "good"), anomaly
+            continue
         figure = orjson.loads(charts_of(app)[0].spec)
         drawn = [
             trace for trace in figure["data"] if "customdata" in trace and "yaxis" not in trace
@@ -96,14 +102,6 @@ def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> 
             for x, y in zip(trace["x"], trace["y"], strict=True)
             if y is not None
         ]
-        if anomaly["detector"] == "failing_hour":
-            assert anomaly["evidence"].startswith(max(points)[1])
-            continue
-        if unusual := [trace for trace in drawn if trace.get("name") == "unusual"]:
-            # A line through single runs shows its anomaly by color, outside the usual range.
-            low, high = (trace["y"][0] for trace in figure["data"] if "customdata" not in trace)
-            assert any(y is not None and not low <= y <= high for y in unusual[0]["y"]), anomaly
-            continue
         mark, *shapes = figure["layout"]["shapes"]
         since, until = map(in_utc, figure["layout"]["xaxis"]["range"])
         start, end = in_utc(mark["x0"]), in_utc(mark["x1"])
