@@ -49,7 +49,7 @@ def show_changes(console: Console, run: Mapping[str, Any]) -> None:
     """Show the changes of a finished run, and a menu for comparing it with another one."""
     other, found = st.query_params.get(OTHER, ""), None
     with st.container(key="section_changes", gap="xxsmall"):
-        heading = st.container(horizontal=True, vertical_alignment="bottom")
+        heading = st.container(horizontal=True, vertical_alignment="center")
         try:
             found = read_changes(console, run["id"], other)
         except (ApiError, Unreachable) as error:
@@ -59,14 +59,13 @@ def show_changes(console: Console, run: Mapping[str, Any]) -> None:
                 st.caption("This run cannot be compared with earlier ones at the moment.")
         compared = found["compared_with"] if found else None
         with heading:
-            caption = f" &nbsp; :gray[{since(compared)}]" if compared else ""
+            note = since(compared) if compared else NO_SUCCESS if found else ""
+            caption = f" &nbsp; :gray[{note}]" if note else ""
             st.markdown(f"**What changed**{caption}", width="stretch")
             _choose_run(console, run, other)
         if found and compared:
             st.html(STYLE)
             st.html(f'<div class="run-changes">{"".join(_rows(found))}</div>')
-        elif found:
-            st.caption(NO_SUCCESS)
 
 
 def _choose_run(console: Console, run: Mapping[str, Any], other: str) -> None:

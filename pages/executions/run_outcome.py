@@ -46,7 +46,8 @@ def describe_run(console: Console, execution: types.ExecutionDetail) -> str:
     if not started:
         return f"Due {time}"
     took = duration_ns(execution)
-    return f"Started {time}" + ("" if took is None else f", took {duration(took)}")
+    text = f"Started {time}" + ("" if took is None else f", took {duration(took)}")
+    return f"{text} · synthetic" if is_synthetic(execution) else text
 
 
 def run_outcome(console: Console, shown: ShownRun, work: types.Work | None) -> None:
@@ -102,8 +103,7 @@ def _status_line(console: Console, execution: types.ExecutionDetail) -> str:
     warnings = (
         status_badge(warnings_label(execution), "orange") if execution.get("warnings") else ""
     )
-    synthetic = status_badge("synthetic") if is_synthetic(execution) else ""
-    parts = [status_badge(execution["status"]), synthetic, warnings, headline]
+    parts = [status_badge(execution["status"]), warnings, headline]
     parts += (f":gray[{note}]" for note in notes)
     return " &nbsp; ".join(filter(None, parts))
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Mapping, Sequence
 from html import escape
 from typing import Any, Final
@@ -14,34 +15,50 @@ from engine.core.english import counted
 COLUMNS_MAX: Final = 100
 CELL_CHARS_MAX: Final = 200
 DECIMALS_MAX: Final = 4
+_NUMBER_TYPE: Final = re.compile(r"(?i)(u?int|float)\d+")
+"""The types of a data frame's numbers, which a recorded frame has as text."""
 _FIXED_POINT_RANGE: Final = (1e-3, 1e15)
 
 
 def show_table(
+    columns: Sequence[Mapping[str, Any]], rows: Sequence[Sequence[Any]], name: str
+) -> None:
+    """Show rows in a box that scrolls."""
+    st.html(table_html(columns, rows, name))
+    if len(columns) > COLUMNS_MAX:
+        st.caption(f"These are the first {COLUMNS_MAX} of {len(columns):,} columns.")
+
+
+def table_html(
     columns: Sequence[Mapping[str, Any]],
     rows: Sequence[Sequence[Any]],
     name: str,
     new_columns: Collection[str] = (),
-) -> None:
-    """Show rows in a box that scrolls. The `new_columns` are marked."""
+) -> str:
+    """Return the HTML of a table's first columns. The `new_columns` are marked."""
     head, cells = "", []
     for index, column in enumerate(columns[:COLUMNS_MAX]):
         values = [row[index] for row in rows]
         is_text = any(isinstance(value, str | list | dict) for value in values)
-        align = "" if is_text else ' class="number"'
+        is_number = not is_text or _NUMBER_TYPE.fullmatch(column["type"])
+        align = "number" if is_number else ""
         kind = escape(column["type"].lower()[:CELL_CHARS_MAX])
         style = align
         if column["name"] in new_columns:
-            style, kind = ' class="new"', f"{kind} · new"
-        head += f'<th scope="col"{style}>{escape(column["name"])} <small>{kind}</small></th>'
-        cells.append([f"<td{align}>{escape(text)}</td>" for text in format_column(values)])
+            style, kind = f"{align} new".strip(), f"{kind} · new"
+        head += (
+            f'<th scope="col"{_class(style)}>{escape(column["name"])} <small>{kind}</small></th>'
+        )
+        cells.append([f"<td{_class(align)}>{escape(text)}</td>" for text in format_column(values)])
     body = "".join(f"<tr>{''.join(row)}</tr>" for row in zip(*cells, strict=True))
-    st.html(
+    return (
         f'<div class="result-table" tabindex="0" role="region" aria-label="{escape(name)}">'
         f"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table></div>"
     )
-    if len(columns) > COLUMNS_MAX:
-        st.caption(f"These are the first {COLUMNS_MAX} of {len(columns):,} columns.")
+
+
+def _class(names: str) -> str:
+    return f' class="{names}"' if names else ""
 
 
 def describe_rows(shown: int, total: int | None) -> str:

@@ -89,8 +89,8 @@ def _state(console: Console, job_id: str, timing: str) -> None:
     text = plain(timing)
     if job["enabled"] and job["next_run"]:
         text += f" · next {ago(job['next_run'], display_now())}"
+    if job["tags"].get("synthetic") == "true":  # the demo's jobs have this tag
+        text += " · synthetic"
     health = health_label(job) or ("healthy" if job["enabled"] else "disabled")
     badge = "" if health == "healthy" else f" &nbsp; {status_badge(health)}"
-    if job["tags"].get("synthetic") == "true":  # the demo's jobs have this tag
-        badge += f" &nbsp; {status_badge('synthetic')}"
     st.markdown(f":gray[{text}]{badge}")

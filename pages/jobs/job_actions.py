@@ -32,7 +32,7 @@ def job_actions(console: Console, job: types.Job) -> None:
     """Show the actions that the user has permission for. At most one is primary."""
     namespace, has_primary = job["namespace"], is_editor_open()  # the editor has Save
     may_edit = console.may(f"{_kind_of(job)}:update", namespace) and not is_editor_open()
-    if may_edit and st.button("Edit", shortcut="E"):
+    if may_edit and st.button("Edit", shortcut="E", key="shortcut_edit"):
         if TEMPLATE_TAG in job["tags"]:
             console.go("template", job=job["id"])
         open_editor(console, job)
@@ -42,7 +42,10 @@ def job_actions(console: Console, job: types.Job) -> None:
         if console.may("job:trigger", namespace):
             is_requested = st.query_params.pop("action", None) == "run"  # by Save and run now
             is_clicked = run_button.button(
-                "Run now", type="secondary" if has_primary else "primary", shortcut="X"
+                "Run now",
+                type="secondary" if has_primary else "primary",
+                shortcut="X",
+                key="shortcut_run",
             )
             if is_clicked or is_requested:
                 _confirm_run(console, job)

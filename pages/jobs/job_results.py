@@ -97,7 +97,7 @@ def _choose_run(console: Console, job: types.Job, results: Sequence[types.JobRes
         key=key,
         on_change=choose,
         label_visibility="collapsed",
-        width=64 + 8 * max(map(len, labels.values())),
+        width=44 + 7 * max(map(len, labels.values())),
     )
     step_button("Later results", ":material/chevron_right:", position - 1)
     return chosen

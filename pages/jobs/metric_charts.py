@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, time, timedelta
 from http import HTTPStatus
-from math import copysign
+from math import copysign, isclose
 from statistics import median
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -27,6 +27,7 @@ from app.console.table import Link
 from app.console.widgets.format import local_time, signed_percent
 from app.console.widgets.time_range import TimeRange
 from engine.core.clock import from_datetime, rfc3339
+from engine.core.english import WEEKDAYS
 from engine.timing.periods import Covers, Dates
 from pages.jobs.code_marks import code_marks, code_of_runs, effect_of_code
 from pages.jobs.metric_goal import goal_button
@@ -42,7 +43,11 @@ CHARTS_MAX: Final = 9
 STEPS_MAX: Final = 12
 """The number of steps whose metrics are read, with one request each."""
 VALUES_MAX: Final = 500
-HEIGHT_PX: Final = 84
+HEIGHT_PX: Final = 76
+PER_ROW: Final = 3
+USUAL_SHARE: Final = 0.1
+"""A value that differs less from the median is described as usual."""
+WEEKS_MIN: Final = 3
 CPU, MEMORY = "cpu_ms", "peak_memory_bytes"
 
 
@@ -60,6 +65,11 @@ class Series(NamedTuple):
     @property
     def median(self) -> float:
         return median(value["value"] for value in self.values)
+
+    @property
+    def is_constant(self) -> bool:
+        """Whether several runs have all reported the same value."""
+        return len(self.values) > 1 and len({value["value"] for value in self.values}) == 1
 
 
 def overview_charts(console: Console, shown: ShownJob, recent: RecentRuns) -> None:
@@ -82,6 +92,8 @@ def overview_charts(console: Console, shown: ShownJob, recent: RecentRuns) -> No
         charted.append(Series("", durations, shown.step or ("all steps" if shown.workflow else "")))
     if memories := [series for series in measured if series.name == MEMORY]:
         charted.append(max(memories, key=lambda series: series.median))
+    if shown.workflow and not shown.step and len(charted) > PER_ROW:  # its step has the chart
+        charted = [series for series in charted if not (series.step and series.is_constant)]
     draw_series(console, shown.job, charted, code_of_runs(console, shown, recent))
     if len(names) > STEPS_MAX:
         st.caption(f"These are the metrics of {STEPS_MAX} steps. Select a step to see its own.")
@@ -151,9 +163,10 @@ def draw_series(
     if not shown:
         return
     tiles = (_tile(job, series, console.zone_of(job), codes or {}) for series in shown)
-    per_row = 4 if len(shown) in (4, 7, 8) else 3  # no chart is left alone in its row
+    per_row = 4 if len(shown) in (4, 7, 8) else PER_ROW  # no chart is left alone in its row
     panel(parts.tiles(per_row, *tiles), key="job_charts")
-    if named := [one.name for one in shown if one.name not in ("", CPU, MEMORY) and not one.step]:
+    own = (series.name for series in shown if not series.step)
+    if named := [name for name in own if name not in ("", CPU, MEMORY)]:
         with st.container(horizontal=True):
             for name in named:
                 goal_button(console, job, name)
@@ -184,7 +197,7 @@ def _tile(job: types.Job, series: Series, zone: str, codes: Mapping[str, str]) -
         effect = effect_of_code([value["value"] for value in series.values], digests)
     tone: parts.Tone = "info" if effect is None else "good" if effect < 0 else "warn"
     if effect is None:
-        note = parts.toned(f"usually {format_metric(series.median, unit)}")
+        note = parts.toned(_usual_note(series, current, unit))
     else:
         note = parts.toned(f"{signed_percent(effect)} since {marks[-1].text}", tone)
     chart = SmallChart(
@@ -201,6 +214,20 @@ def _tile(job: types.Job, series: Series, zone: str, codes: Mapping[str, str]) -
         marks=marks,
     )
     return parts.tile(series.title, step, latest, note, small_chart(chart))
+
+
+def _usual_note(series: Series, current: Mapping[datetime, types.MetricValue], unit: str) -> str:
+    """Compare the latest value with all others, or else with those of the same weekday."""
+    *earlier, last = current
+    latest = series.values[0]["value"]
+    if isclose(latest, series.median, rel_tol=USUAL_SHARE):
+        return "as usual"
+    weekly = [current[at]["value"] for at in earlier if at.weekday() == last.weekday()]
+    has_weeks = len(weekly) >= WEEKS_MIN and last - earlier[0] >= timedelta(weeks=WEEKS_MIN)
+    is_latest = current[last]["value"] == latest  # a backfill may have run since
+    if has_weeks and is_latest and isclose(latest, median(weekly), rel_tol=USUAL_SHARE):
+        return f"as usual for a {WEEKDAYS[last.weekday()].capitalize()}"
+    return f"usually {format_metric(series.median, unit)}"
 
 
 def _value_labels(extreme: float, unit: str) -> list[Label]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -10,6 +11,7 @@ from app.client.errors import ApiError
 from app.console.panel import Element, parts
 from app.console.session import Console
 from app.console.table import Cell, Link, badge
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -73,6 +75,12 @@ def job_notices(console: Console, job_ids: Sequence[str]) -> list[types.Notice]:
     notices = read_notices(console, job_ids)["notices"]
     distinct = {(row["kind"], row["id"], row["text"]): row for row in notices}
     return [notice for notice in distinct.values() if notice["kind"] != "review"]
+
+
+def notices_summary(notices: Sequence[types.Notice]) -> str:
+    """Count notices by their kind, as in "2 anomalies and 1 recommendation"."""
+    counts = Counter(KINDS[notice["kind"]].label for notice in notices)
+    return " and ".join(counted(count, label) for label, count in counts.items())
 
 
 def notice_line(notice: types.Notice, step: str = "") -> Element:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import streamlit as st
 
-from app.console.panel import Element, element, panel
+from app.console.panel import Element, element, panel, parts
 from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.format import ago, clock, display_now, plain
@@ -21,7 +21,7 @@ from pages.jobs.heartbeat_instructions import heartbeat_instructions
 from pages.jobs.job_facts import job_facts
 from pages.jobs.job_results import job_results
 from pages.jobs.metric_charts import STEPS_MAX, overview_charts
-from pages.jobs.notices import job_notices, notice_line
+from pages.jobs.notices import job_notices, notice_line, notices_summary
 from pages.jobs.prerequisites import blocking_prerequisite, show_prerequisite
 from pages.jobs.recent_runs import RecentRuns
 from pages.jobs.shown_job import ShownJob, selected_step_line
@@ -34,19 +34,22 @@ if TYPE_CHECKING:
 def overview_tab(console: Console, shown: ShownJob) -> None:
     """Show how a job's runs went, and below that what it does and its comments."""
     job, missing = shown.job, None
-    if shown.workflow:
-        # The past runs of a disabled workflow matter more than how to make it run.
-        is_folded = not job["enabled"] and job["last_run"] is not None
-        show_missing_prerequisites(console, shown.workflow, is_folded=is_folded)
-    elif missing := blocking_prerequisite(console, job):
-        show_prerequisite(missing)
+    # The past runs of a disabled workflow matter more than how to make it run.
+    is_retired = not job["enabled"] and job["last_run"] is not None
+    if not shown.workflow:
+        if missing := blocking_prerequisite(console, job):
+            show_prerequisite(missing)
+    elif not is_retired:
+        show_missing_prerequisites(console, shown.workflow)
     if job.get("ping"):
         heartbeat_instructions(console, job)
     recent = RecentRuns(job["timezone"])
     if console.may("execution:read", job["namespace"]):
         live("job_days", partial(_days, console, shown, recent), events=shown.events)
     selected_step_line(console, shown)
-    results = st.container(gap="medium")
+    results = st.container()
+    if shown.workflow and is_retired:
+        show_missing_prerequisites(console, shown.workflow, is_folded=True)
     job_facts(console, shown, can_run=not missing)
     comments(console, f"job/{job['id']}", job["namespace"])
     if recent.runs:
@@ -77,8 +80,10 @@ def _days(console: Console, shown: ShownJob, recent: RecentRuns) -> None:
         if banner or urgent:
             panel(banner, lines(urgent), key="job_failure")
     day_grid(console, shown, recent)
-    if calm := lines([notice for notice in others if notice not in urgent]):
-        panel(calm, key="job_notices")
+    if calm := [notice for notice in others if notice not in urgent]:
+        drawn = lines(calm)
+        folded = parts.fold(parts.toned(notices_summary(calm)), drawn)
+        panel(folded if calm[1:] else drawn, key="job_notices")
     if not recent.runs:
         st.caption("This job has not run yet.")
 

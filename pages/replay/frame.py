@@ -11,11 +11,10 @@ from typing import Final
 import streamlit as st
 from pygments.lexers.python import PythonLexer
 
-from app.console.widgets.format import code_span, plain
 from engine.core.english import counted
-from engine.model.runs.stack import StackFrame, StackTable
+from engine.model.runs.stack import StackFrame, StackVariable
 from pages.files.results import STYLE as RESULTS_STYLE
-from pages.files.table import show_table
+from pages.files.table import table_html
 
 STYLE: Final = Path(__file__).with_suffix(".css")
 _TOKEN_CLASSES: Final = {
@@ -31,29 +30,38 @@ def show_frame(frame: StackFrame, new_columns: Collection[str]) -> None:
     """Show a frame. In its tables, the columns that the last success did not have stand out."""
     st.html(STYLE)
     st.html(RESULTS_STYLE)
-    _source(frame)
-    if calls := Counter(frame.calls):
-        counts = (f"{counted(count, 'frame')} in {plain(name)}" for name, count in calls.items())
-        st.caption(f"Then {', '.join(counts)}")
-    with st.container(gap="xsmall"):
-        st.markdown("**Values**")
-        if not frame.variables:
-            st.caption("None were recorded.")
-        for variable in sorted(frame.variables, key=lambda each: each.table is not None):
-            text, table = plain(variable.summary), variable.table
-            if table:
-                text = f"{counted(table.row_count, 'row')}, {counted(table.column_count, 'column')}"
-            st.markdown(f"{code_span(variable.name)} :gray[{plain(variable.type)}] {text}")
-            if table:
-                _table(variable.name, table, new_columns)
+    calls = (f"{counted(count, 'frame')} in {name}" for name, count in Counter(frame.calls).items())
+    then = f"Then {', '.join(calls)}" if frame.calls else ""
+    _source(frame, then)
+    variables = sorted(frame.variables, key=lambda variable: variable.table is not None)
+    tables = [variable for variable in variables if variable.table]
+    rows = (
+        _variable(variable, new_columns, is_open=variable in tables[-1:]) for variable in variables
+    )
+    listed = "".join(rows) or "<div><span>None were recorded.</span></div>"
+    st.html(f'<div class="stack-values"><b>Values</b>{listed}</div>')
 
 
-def _source(frame: StackFrame) -> None:
+def _variable(variable: StackVariable, new_columns: Collection[str], *, is_open: bool) -> str:
+    """Return the HTML of a variable's row. A table is below its row, which folds it."""
+    name = f"<code>{escape(variable.name)}</code> <span>{escape(variable.type)}</span>"
+    if not (table := variable.table):
+        return f"<div>{name} {escape(variable.summary)}</div>"
+    size = f"{counted(table.row_count, 'row')}, {counted(table.column_count, 'column')}"
+    columns = [{"name": column.name, "type": column.type} for column in table.columns]
+    rows = [row for row in table.rows if len(row) == len(columns)]  # a file is untrusted
+    html = table_html(columns, rows, variable.name, new_columns)
+    return f"<details{' open' * is_open}><summary>{name} {size}</summary>{html}</details>"
+
+
+def _source(frame: StackFrame, note: str) -> None:
     rows = "".join(
         f'<div class="{"failed" if number == frame.line else ""}">'
         f'<span class="number">{number}</span>{html}</div>'
         for number, html in enumerate(_highlighted(frame.source), frame.first_line)
     )
+    if note:
+        rows += f'<div class="note"><span class="number"></span>{escape(note)}</div>'
     label = escape(f"Source of {frame.file}, which failed in line {frame.line}")
     st.html(
         f'<div class="stack-source" tabindex="0" role="region" aria-label="{label}">{rows}</div>'
@@ -73,9 +81,3 @@ def _highlighted(source: Sequence[str]) -> list[str]:
         lines[-1] += first
         lines += others
     return lines if source else []
-
-
-def _table(name: str, table: StackTable, new_columns: Collection[str]) -> None:
-    columns = [{"name": column.name, "type": column.type} for column in table.columns]
-    rows = [row for row in table.rows if len(row) == len(columns)]  # a file is untrusted
-    show_table(columns, rows, name, new_columns)

@@ -9,15 +9,17 @@ from typing import TYPE_CHECKING, Any, Final
 import streamlit as st
 
 from analytics.charts.units import format_metric, milliseconds
+from app.console.panel import Element, element, panel, parts
 from app.console.session import Console
 from app.console.table import Cell, badge, lines, value_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
 from engine.model.runs.cause import LOG_METHODS
+from engine.model.runs.log_text import plain_lines
 from engine.model.runs.released_causes import cause_in_response
 from engine.model.runs.stack import frame_in
 from pages.changes.changes import new_columns
-from pages.executions.run_output import show_text
+from pages.executions.run_output import SHORT_CHARS_MAX, SHORT_LINES_MAX, show_text
 from pages.files.file_card import ResultFile, file_card
 from pages.files.results import STYLE as RESULTS_STYLE
 from pages.replay.frame import show_frame
@@ -83,9 +85,9 @@ def _file_or_frame(
 ) -> None:
     run = position["execution"]
     if frame := frame_in(detail):
-        exception = plain(str(detail.get("exception", "")))
-        place = f"in {plain(frame.function)}, {plain(frame.file)} line {frame.line}"
-        st.markdown(f":red[**{exception}**] :gray[{place}]")
+        exception = str(detail.get("exception", ""))
+        caption = " · ".join(filter(None, (f"{frame.file} line {frame.line}", exception)))
+        st.markdown(f"**{plain(frame.function)}** &nbsp; :gray[{plain(caption)}]")
         show_frame(frame, new_columns(session.run_id))
     elif session.run_id and "file" in detail:
         st.html(RESULTS_STYLE)
@@ -102,25 +104,37 @@ def _breakpoint_hits(position: types.ReplayState) -> None:
 
 def _recorded_fields(detail: Mapping[str, Any], *, key: str) -> None:
     """Show what a step recorded: its target, its short values, its body and its headers."""
-    if "url" in detail and not str(detail["url"]).startswith("command:"):
-        st.code(f"{detail.get('method', '')} {detail['url']}", language=None, wrap_lines=True)
+    has_url = "url" in detail and not str(detail["url"]).startswith("command:")
     facts = [
         _fact(name, value)
         for name, value in detail.items()
         if name not in _SHOWN_SEPARATELY and (value or name == "exit_status")
     ]
-    if facts:
-        st.markdown(" &nbsp; &nbsp; ".join(facts))
     body = str(detail.get("body") or "")
-    show_text(body, key=f"replay_body_{key}", at_end="exit_status" in detail)
-    for name in ("inputs", "headers"):
-        if detail.get(name):
-            with st.expander(name.capitalize(), expanded=name == "inputs", type="compact"):
-                text = json.dumps(detail[name], indent=2, ensure_ascii=False)
-                st.code(text, language="json", wrap_lines=True)
+    lines = plain_lines(body)
+    is_long = len(lines) > SHORT_LINES_MAX or len(body) > SHORT_CHARS_MAX
+    folds = (
+        parts.fold(name.capitalize(), _json_block(detail[name]), is_open=name == "inputs")
+        for name in ("inputs", "headers")
+        if detail.get(name)
+    )
+    fields = [
+        parts.code_block(f"{detail.get('method', '')} {detail['url']}") if has_url else None,
+        parts.links(*facts),
+        None if is_long else parts.code_block("\n".join(lines)),
+        *folds,
+    ]
+    if any(fields):
+        panel(element("div", *fields), key=f"replay_fields_{key}")
+    if is_long:
+        show_text(body, key=f"replay_body_{key}", at_end="exit_status" in detail)
 
 
-def _fact(name: str, value: Any) -> str:
+def _json_block(document: object) -> Element | None:
+    return parts.code_block(json.dumps(document, indent=2, ensure_ascii=False))
+
+
+def _fact(name: str, value: Any) -> Element:
     """Format a recorded value after its label, with a unit if it is a duration or a size."""
     stem, _, unit = name.rpartition("_")
     label, text = name, str(value)
@@ -128,14 +142,24 @@ def _fact(name: str, value: Any) -> str:
         label, text = stem, milliseconds(value / 1000 if unit == "us" else value)
     elif unit == "bytes" and isinstance(value, int):
         text = format_metric(value, unit)
-    return f":gray[{plain(_LABELS.get(name, label.replace('_', ' ').capitalize()))}] {plain(text)}"
+    title = _LABELS.get(name, label.replace("_", " ").capitalize())
+    return element("span.wrap", parts.toned(title), " ", text)
 
 
 def expressions(session: ReplaySession, position: types.ReplayState) -> None:
     """Show the run's state and the watches, and the fields that edit watches and breakpoints."""
     has_watches = "watch" in st.query_params
     is_invalid = st.query_params.get_all("breakpoint") != position["breakpoints"]
-    with st.expander("State, watches and breakpoints", expanded=has_watches or is_invalid):
+    is_needed = has_watches or is_invalid
+    box = st.expander(
+        "State, watches and breakpoints",
+        is_needed,
+        key=f"replay_state_{is_needed}",
+        on_change="rerun",
+    )
+    if not box.open:  # its fields take the browser longer to load than the rest of the page
+        return
+    with box:
         changed = {change["name"] for change in position["changes"]}
         values = {watch["expression"]: _watch_result(watch) for watch in position["watches"]}
         for name in _STATE:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
+from streamlit.runtime.uploaded_file_manager import UploadedFile
 
 from app.client.errors import ApiError
 from app.client.run_summary import is_heartbeat_run
@@ -25,20 +26,14 @@ if TYPE_CHECKING:
 
 PAGE = Page("Replay", ":material/slow_motion_video:", 5, "Replay")
 
+UPLOAD, _FILE = "replay_upload", "replay_file"
 SEARCHED_RUNS: Final = 50
 """How many recent runs are searched for one that has recorded steps."""
 
 
 def render(console: Console) -> None:
     body = st.container()
-    with st.expander("Open an exported session", type="compact"):
-        file = st.file_uploader(
-            "Exported session",
-            type="json",
-            label_visibility="collapsed",
-            on_change=ReplaySession(console.client).update,
-            kwargs={"step": "", "other": ""},
-        )
+    file = _uploaded_file(console)
     with body:
         if file is not None:
             try:
@@ -54,6 +49,21 @@ def render(console: Console) -> None:
                 pass
             text = "Once a job has run, you can step through what it did here."
             empty_state("No run to replay yet", text, key="replay")
+
+
+def _uploaded_file(console: Console) -> UploadedFile | None:
+    """Offer to open an export. The field is drawn on request, because it is slow to load."""
+    box = st.expander("Open an exported session", type="compact", key=UPLOAD, on_change="rerun")
+    if not (box.open or st.session_state.get(_FILE)):
+        return None
+    return box.file_uploader(
+        "Exported session",
+        type="json",
+        label_visibility="collapsed",
+        key=_FILE,
+        on_change=ReplaySession(console.client).update,
+        kwargs={"step": "", "other": ""},
+    )
 
 
 def _latest_run(console: Console) -> str:
@@ -88,11 +98,12 @@ def _replay(console: Console, session: ReplaySession) -> None:
         )
         reason = localize_timestamps(full_reason(detail or run), console.zone)
         status = run["status"] if str(run["status"]).isalpha() else "unknown"  # a file is untrusted
+        with st.container(key="run_cause"):
+            if detail:
+                show_cause(detail)
+            elif line := run.get("cause_line"):
+                st.markdown(f":red[**{plain(str(line))}**]")
         st.markdown(f"{status_badge(status)} &nbsp; {plain(reason)}")
-        if detail:
-            show_cause(detail)
-        elif line := run.get("cause_line"):
-            st.markdown(f":red[**{plain(str(line))}**]")
         if session.run_id and run["completed_at"]:
             show_changes(console, run)
     stepper(console, session, position)

@@ -27,7 +27,7 @@ def stepper(console: Console, session: ReplaySession, position: types.ReplayStat
         text = "The run was skipped, has not finished its first attempt, or lost that attempt."
         empty_state("No steps were recorded", text, key="steps")
         return
-    steps, details = st.columns([2, 3])
+    steps, details = st.columns([35, 65], gap="medium")
     with steps:
         step_list(session, position)
     with details:
@@ -40,7 +40,8 @@ def replay_tab(console: Console, run_id: str) -> None:
     session = ReplaySession(console.client, run_id, step_parameter="at")
     position = current_position(session)
     stepper(console, session, position)
-    export_menu(session, position)
+    with st.container(horizontal=True, horizontal_alignment="right"):
+        export_menu(session, position)
 
 
 def export_menu(session: ReplaySession, position: types.ReplayState) -> None:

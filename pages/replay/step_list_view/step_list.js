@@ -22,7 +22,7 @@ function row(step) {
     "li",
     { className: `${step.kind} ${step.failed ? "failed" : ""}`, step },
     element("button", { className: "breakpoint", ariaLabel: `Breakpoint at step ${step.number}`, title: "Breakpoint (B)" }),
-    element("button", { className: "step", title: parts.summary }, ...spans),
+    element("button", { className: "step", title: `Step ${step.number}. ${parts.summary}` }, ...spans),
   )
 }
 

@@ -26,6 +26,7 @@ from engine.state.messages.executions import RecordExecutions
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, unescaped_texts
+from tests.kit.panels import panel_texts
 from tests.kit.recordings import SECRET, attempt, failed, retried, step, succeeded
 from tests.kit.served import ServedNode
 from tests.kit.tables import table_of
@@ -121,7 +122,10 @@ def changes(at: AppTest) -> list[str]:
 
 
 def upload(pages: Pages, content: bytes) -> AppTest:
-    (field,) = pages.open(PAGE).file_uploader
+    at = pages.open(PAGE)
+    at.session_state["replay_upload"] = True
+    (field,) = at.run().file_uploader
+    at.session_state["replay_upload"] = True
     return field.set_value(("run.json", content, "application/json")).run()
 
 
@@ -150,7 +154,7 @@ def test_an_error_is_shown_with_its_response_and_request(pages: Pages, run: str)
     at = request(pages.open(PAGE, id=run), step=5)
     assert in_url(at, "step") == ["5"]
     assert "HTTP 503" in unescaped_texts(at)
-    shown = "\n".join(block.value for block in at.code)
+    shown = "\n".join(panel_texts(at))
     assert '{"token": ***' in shown
     assert "POST http://127.0.0.1:9/run?token=***" in shown
     assert SECRET not in shown
@@ -250,7 +254,7 @@ def test_a_waiting_workflow_is_exported_without_its_secret_input(
     leader.finish()
     file = download_session(pages.client, run)
     assert SECRET.encode() not in file
-    assert '"day": "mon"' in upload(pages, file).code[0].value
+    assert '"day": "mon"' in " ".join(panel_texts(upload(pages, file)))
 
 
 def test_a_run_without_steps_shows_a_notice(pages: Pages, module_node: ServedNode) -> None:
