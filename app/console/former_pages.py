@@ -19,38 +19,22 @@ class Replacement:
         page: the URL path of the replacement.
         params: further parameters, which select the tab or filter that was the former page.
         renamed: the new name of each parameter that has one.
-        details: the path of another page, for a URL with one of the parameters `of_details`.
     """
 
     page: str
     params: Mapping[str, str] = field(default_factory=dict)
     renamed: Mapping[str, str] = field(default_factory=dict)
-    details: str = ""
-    of_details: tuple[str, ...] = ()
 
     def open(self, console: Console) -> None:
         """Switch to the replacement."""
         given = {self.renamed.get(name, name): value for name, value in st.query_params.items()}
-        if given.keys().isdisjoint(self.of_details):
-            console.go(self.page, **{**self.params, **given})
-        else:
-            console.go(self.details, **given)
+        console.go(self.page, **{**self.params, **given})
 
 
 FORMER_PAGES: Final[dict[str, Replacement]] = {
-    "capacity": Replacement(
-        "reports", {"report": "capacity"}, details="capacity_plan", of_details=("new", "scaler")
-    ),
     "catch_up": Replacement("work", renamed={"job": "work_q", "from": "since"}),
-    "channels": Replacement("alerts", {"tab": "channels"}),
     "compliance": Replacement("policies", {"tab": "compliance"}),
     "conflicts": Replacement("regions", {"tab": "conflicts"}),
-    "costs": Replacement(
-        "reports",
-        {"report": "costs"},
-        details="cost_details",
-        of_details=("new", "cost_why", "cost_group", "cost_savings"),
-    ),
     "dead_letters": Replacement("work", {"work_view": "List"}, {"dead_target": "work_target"}),
     "depots": Replacement("backups", {"tab": "depots"}),
     "event_log": Replacement("triggers", {"view": "event_log"}),
@@ -58,16 +42,12 @@ FORMER_PAGES: Final[dict[str, Replacement]] = {
     "installed": Replacement("marketplace", {"market_view": "Installed"}),
     "job_text": Replacement("editor", {"view": "YAML"}),
     "live": Replacement("executions", {"executions_live": "true"}),
-    "on_call": Replacement("alerts", {"tab": "on_call"}),
+    "on_call": Replacement("channels", {"tab": "on_call"}),
     "pauses": Replacement("jobs", {"jobs_state": "paused"}),
-    "plugins": Replacement("integrations", {"tab": "plugins"}),
-    "rules": Replacement("alerts", {"tab": "rules"}),
-    "subscriptions": Replacement("integrations", {"tab": "subscriptions"}),
-    "targets": Replacement(
-        "reports", {"report": "endpoints"}, details="circuit_breakers", of_details=("new", "target")
-    ),
+    "plugins": Replacement("subscriptions", {"tab": "plugins"}),
+    "rules": Replacement("channels", {"tab": "rules"}),
     "upcoming": Replacement("jobs", {"jobs_state": "enabled", "sort": "next_run"}),
     "upgrade": Replacement("template", {"version": "newest"}, {"id": "job"}),
-    "webhooks": Replacement("integrations", {"tab": "webhooks"}),
+    "webhooks": Replacement("subscriptions", {"tab": "webhooks"}),
     "workers": Replacement("cluster", {"tab": "workers"}),
 }

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import streamlit as st
 
-from app.console.page import Tab
+from app.console.page import Page, Tab
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header
@@ -19,6 +19,13 @@ from pages.notifications.resource_list import resource_list
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
+PAGE = Page(
+    "Alerts",
+    ":material/notifications:",
+    -30,
+    "Settings",
+    tabs=("notifications.channels", "notifications.rules", "notifications.on_call"),
+)
 TAB = Tab(
     "Channels",
     needs="channel:read",

@@ -50,7 +50,7 @@ _FORM_PAGES: Final = {"channel": "channels", "rule": "rules", "rota": "on_call"}
 
 def render(console: Console) -> None:
     if (kind := st.query_params.get(OPEN_PARAM, "")) in _FORM_PAGES:
-        console.go("alerts", tab=_FORM_PAGES[kind], new=kind)
+        console.go("channels", tab=_FORM_PAGES[kind], new=kind)
     with header("Incidents", console.times, parent=("Overview", partial(console.go, "overview"))):
         shown = st.segmented_control(
             "State",

@@ -107,7 +107,7 @@ def _links(console: Console, situation: Situation, hidden: int) -> Element | Non
         links[counted(advice, "recommendation")] = Link("schedules", {})
     may_add_channel = console.may("channel:create") and console.may("channel:read")
     if may_add_channel and not console.client.channels.list():
-        links["Get notified when a job fails"] = Link("alerts", {"new": "channel"})
+        links["Get notified when a job fails"] = Link("channels", {"new": "channel"})
     return parts.links(*(parts.link(target, label) for label, target in links.items()))
 
 

@@ -171,7 +171,7 @@ def _upload(console: Console, existing_name: str = "", version: int = 0) -> None
     with st.spinner("Compiling the module and sending it to the nodes"):
         saved = console.carry_out(f"add_{name}_{file.file_id}", add, "Added")
     if saved is not None:
-        console.go("integrations", tab="plugins", plugin=saved["name"])
+        console.go("subscriptions", tab="plugins", plugin=saved["name"])
 
 
 def _format_micros(took_us: int) -> str:

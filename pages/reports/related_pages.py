@@ -15,9 +15,9 @@ class RelatedPage(NamedTuple):
 
 
 _PAGES: Final = {
-    "capacity": RelatedPage("Capacity plan and autoscalers", "capacity_plan"),
-    "costs": RelatedPage("Prices, budgets and savings", "cost_details"),
-    "endpoints": RelatedPage("Circuit breakers and limits", "circuit_breakers"),
+    "capacity": RelatedPage("Capacity plan and autoscalers", "capacity"),
+    "costs": RelatedPage("Prices, budgets and savings", "costs"),
+    "endpoints": RelatedPage("Circuit breakers and limits", "targets"),
 }
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.client.errors import ApiError
-from app.console.page import Tab
+from app.console.page import Page, Tab
 from app.console.session import Console, show_error
 from app.console.table import Cell, Column, static_table, when
 from app.console.widgets.button_keys import subject_key
@@ -24,6 +24,13 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
+PAGE = Page(
+    "Integrations",
+    ":material/extension:",
+    9,
+    "Settings",
+    tabs=("subscriptions.subscriptions", "webhook_studio.webhooks", "plugins.plugins"),
+)
 TAB = Tab(
     "Subscriptions",
     needs="subscription:read",

@@ -30,7 +30,7 @@ def render(console: Console) -> None:
         with section("Autoscalers", "adjust the number of workers to the load", key="autoscalers"):
             name = select_autoscaler(console, autoscalers)
             with st.container(horizontal=True):
-                console.link("Show capacity plan", "capacity_plan", scaler=name)
+                console.link("Show capacity plan", "capacity", scaler=name)
                 edit_link(console, "scaler", name)
 
 

@@ -100,12 +100,11 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "namespaces",
         "policies",
         "compliance",
-        "integrations",
+        "subscriptions",
         "fleet",
         "triggers",
-        "cost_details",
-        "capacity_plan",
-        "circuit_breakers",
+        "costs",
+        "targets",
     ],
 )
 def test_page_has_no_accessibility_violations(

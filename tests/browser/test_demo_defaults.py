@@ -173,7 +173,7 @@ def check_weekly_report(visitor: Visitor) -> None:
 def check_capacity(visitor: Visitor) -> None:
     navigate(visitor.page, urljoin(visitor.page.url, "/costs"))
     expect(visitor.main).to_contain_text("$")
-    navigate(visitor.page, urljoin(visitor.page.url, "/capacity_plan"))
+    navigate(visitor.page, urljoin(visitor.page.url, "/capacity"))
     visitor.press("Run simulation")
     expect(visitor.card("capacity_past")).not_to_contain_text("Compare this plan")
     visitor.check("Capacity")

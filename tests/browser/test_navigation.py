@@ -57,7 +57,7 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
 
 def test_the_menu_and_the_settings_fit_on_one_screen(console: str, page: Page) -> None:
     page.goto(f"{console}/rules")  # a former page
-    page.wait_for_url("**/alerts?tab=rules")
+    page.wait_for_url("**/channels?tab=rules")
     idle(page)
     menu, settings = page.locator(".st-key-menu"), page.locator(".st-key-settings_menu")
     tabs = page.locator(".st-key-page_tabs")
@@ -69,7 +69,7 @@ def test_the_menu_and_the_settings_fit_on_one_screen(console: str, page: Page) -
 
     tabs.get_by_role("link", name="On-call").click()
     expect(page.get_by_text("No on-call schedules yet")).to_be_visible()
-    page.wait_for_url("**/alerts?tab=on_call")
+    page.wait_for_url("**/channels?tab=on_call")
     settings.get_by_role("link", name="Integrations").click()
     expect(tabs.get_by_role("link")).to_have_text(["Subscriptions", "Request bins", "Plugins"])
 

@@ -22,7 +22,7 @@ _PAGES: Final[dict[str, _Page]] = {
     Reason.POLICY: _Page("The policies", "policies", "policy:read"),
     Reason.CAPACITY: _Page("The quotas and semaphores", "namespaces", "semaphore:read"),
     Reason.RATE_QUOTA: _Page("The quotas", "namespaces", "semaphore:read"),
-    Reason.TARGET: _Page("The circuit breakers", "circuit_breakers", "execution:read"),
+    Reason.TARGET: _Page("The circuit breakers", "targets", "execution:read"),
     Reason.WORKER: _Page("The workers", "cluster", "job:read"),
 }
 

@@ -15,7 +15,7 @@ FEATURE = Feature(
         Command("cluster autoscaler", "cli:scalers", aliases=("scaler",)),
         Command("insight capacity", "cli:app", aliases=("capacity",)),
     ),
-    pages=("capacity_plan",),
+    pages=("capacity",),
     services=(Service("autoscalers", "wiring:applier", when=any_resource("scaler")),),
     lifespan="lifespan:serve_keda",
 )

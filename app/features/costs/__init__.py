@@ -6,7 +6,7 @@ FEATURE = Feature(
     requires=("notifications",),
     routes=(Routes("api:router", under=("/api/v1/cost",)),),
     commands=(Command("insight cost", "cli:app", aliases=("cost",)),),
-    pages=("cost_details",),
+    pages=("costs",),
     services=(Service("budgets", "wiring:budget_monitor"),),
     setup="wiring:setup",
 )

@@ -46,7 +46,7 @@ FEATURE = Feature(
         Command("alert on-call", "cli:rotas", aliases=("rota",)),
         Command("alert incident", "cli:app", aliases=("incident",)),
     ),
-    pages=("notifications", "alerts"),
+    pages=("notifications", "channels"),
     services=(
         Service("notifier", "wiring:notifier"),
         Service(

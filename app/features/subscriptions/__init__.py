@@ -6,7 +6,7 @@ FEATURE = Feature(
     requires=("jobs",),
     routes=(Routes("api:router", under=("/api/v1/subscriptions/-", "/api/v1/subscriptions/*/-")),),
     commands=(Command("event subscription", "cli:app", aliases=("subscription",)),),
-    pages=("integrations",),
+    pages=("subscriptions",),
     services=(Service("subscriptions", "wiring:subscription_manager"),),
     metrics=("metrics:collector",),
     alarms="metrics:alarms",

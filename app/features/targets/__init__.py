@@ -13,6 +13,6 @@ FEATURE = Feature(
         Command("config connection", "connections_cli:app", aliases=("connection",)),
     ),
     setup="identity_warnings:setup",
-    pages=("circuit_breakers", "connections"),
+    pages=("targets", "connections"),
     metrics=("metrics:collector",),
 )

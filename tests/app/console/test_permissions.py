@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import json
 from types import SimpleNamespace
 
 import pytest
@@ -9,6 +10,7 @@ from app.client.errors import ApiError
 from app.console import login
 from app.console.navigation import chosen_tab, find_pages, is_offered
 from app.console.session import WHO, Console
+from tests.kit.cluster import ROOT
 
 SOME = {"job:read": {"namespaces": ["web"]}, "job:create": {"everywhere": True, "except": ["pay"]}}
 
@@ -58,9 +60,9 @@ def test_a_page_opens_on_the_first_tab_that_the_user_may_see(
 ) -> None:
     monkeypatch.setattr(st, "query_params", {})
     st.session_state[WHO] = {"name": "ann", "permissions": {"rule:read": {"everywhere": True}}}
-    assert {"alerts", "rules"} <= offered_pages(console)
-    assert not {"channels", "on_call", "integrations"} & offered_pages(console)
-    tabs = next(entry.tabs for entry in find_pages() if entry.path == "alerts")
+    assert {"channels", "rules"} <= offered_pages(console)
+    assert not {"on_call", "subscriptions"} & offered_pages(console)
+    tabs = next(entry.tabs for entry in find_pages() if entry.path == "channels")
     assert chosen_tab(tabs, console).path == "rules"
     st.query_params["tab"] = "channels"  # which then says what permission is missing
     assert chosen_tab(tabs, console).page.needs == "channel:read"
@@ -95,3 +97,8 @@ def test_forbidden_page_names_who_can_grant_the_permission(
     audit = next(entry.page for entry in find_pages() if entry.path == "audit")
     login.show_missing_permission(audit.title, audit.needs, console)
     assert messages == ["Audit log needs admin:audit, which ann lacks", "bob can grant it"]
+
+
+def test_no_new_page_takes_a_url_that_an_extension_may_have() -> None:
+    released = json.loads((ROOT / "tests/data/released/0.1.4/pages.json").read_text())
+    assert {f"/{entry.path}" for entry in find_pages()} - {*released} == set()

@@ -268,7 +268,7 @@ def test_another_endpoint_is_not_switched(
     targets.switch("open", {"target": "127.0.0.1:9", "for": "1h"})
     usage = targets.usage()
     monkeypatch.setattr(type(targets), "usage", lambda *_, **__: usage)
-    at = module_pages.open("targets.circuit_breakers")
+    at = module_pages.open("targets.targets")
     usage["targets"] = [usage["targets"][0] | {"target": "127.0.0.1:10"}]
     press(at, button)
     assert [circuit.target for circuit in module_node.door.store.view.circuits()] == ["127.0.0.1:9"]

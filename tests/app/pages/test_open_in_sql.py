@@ -116,7 +116,7 @@ def test_explore(node: PageNode, scope: dict[str, str]) -> None:
 
 
 def test_explore_has_the_costs_of_the_costs_page(node: PageNode) -> None:
-    _, ((job,),) = open_page(node, "costs.cost_details", ns="shop")
+    _, ((job,),) = open_page(node, "costs.costs", ns="shop")
     at, intervals = open_explore(node, ns="shop", view_measure="cost")
     drawn = sum(value or 0 for value in traces(at, 0)[0]["y"])
     assert [drawn, sum(row["value"] for row in intervals)] == pytest.approx([job["cost"]] * 2, 1e-3)
@@ -152,7 +152,7 @@ def test_report(node: PageNode, scope: dict[str, str]) -> None:
 
 
 def test_range_of_more_than_a_year_is_refused(node: PageNode) -> None:
-    (error,) = node.pages.open("costs.cost_details", since="400d").exception
+    (error,) = node.pages.open("costs.costs", since="400d").exception
     assert "366 days" in error.message
 
 

@@ -9,5 +9,5 @@ CASES = {
 WITHOUT_INPUT = ("capacity_backtest", "capacity_plan", "list_scaler_states")
 
 PAGES = [
-    ("autoscaling.capacity_plan", {}),
+    ("autoscaling.capacity", {}),
 ]

@@ -23,7 +23,7 @@ WITHOUT_INPUT = (
 )
 
 PAGES = [
-    ("costs.cost_details", {}),
-    ("costs.cost_details", {"new": "rate"}),
-    ("costs.cost_details", {"cost_why": "true", "cost_savings": "true", "cost_group": "Job"}),
+    ("costs.costs", {}),
+    ("costs.costs", {"new": "rate"}),
+    ("costs.costs", {"cost_why": "true", "cost_savings": "true", "cost_group": "Job"}),
 ]

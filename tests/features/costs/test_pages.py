@@ -31,7 +31,7 @@ def finish_a_run(pages: Pages, door: Door, namespace: str = "default") -> None:
 
 
 def test_first_price_is_requested_once_a_job_has_run(pages: Pages, served_door: Door) -> None:
-    at = pages.open("costs.cost_details")
+    at = pages.open("costs.costs")
     assert not at.exception
     assert [toggle.label for toggle in at.toggle] == ["Look for savings"], "no change to explain"
 
@@ -54,7 +54,7 @@ def test_price_is_calibrated_against_an_uploaded_bill(pages: Pages, served_door:
     finish_a_run(pages, served_door)
     pages.client.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
     bill = BILL.format(billed=pages.client.cost.summary()["total_cost"] * 0.875)
-    at = pages.open("costs.cost_details")
+    at = pages.open("costs.costs")
     at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run()
     assert "does not have the columns of a cloud" in at.error[0].value
     at.file_uploader[0].set_value(("bill.csv", bill.encode(), "text/csv")).run()
@@ -74,10 +74,10 @@ def test_costs_are_listed_by_job_until_there_are_teams_and_follow_the_namespace(
     for namespace in ("default", "shop"):
         finish_a_run(pages, served_door, namespace)
     pages.client.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
-    table = table_of(pages.open("costs.cost_details"), "cost_table")
+    table = table_of(pages.open("costs.costs"), "cost_table")
     assert sorted(table["Job"]) == ["default/orders", "shop/orders"]
 
-    at = pages.open("costs.cost_details", ns="shop")
+    at = pages.open("costs.costs", ns="shop")
     assert table_of(at, "cost_table").links("Job") == [("job", {"id": "shop/orders"})]
     summary = pages.client.cost.summary(namespace="shop")
     assert summary["execution_count"] == 1
@@ -85,7 +85,7 @@ def test_costs_are_listed_by_job_until_there_are_teams_and_follow_the_namespace(
 
     team = {"name": "sales", "namespaces": ["shop"]}
     pages.client.request("POST", "/api/v1/teams", document=team)
-    assert sorted(table_of(pages.open("costs.cost_details"), "cost_table")["Team"]) == [
+    assert sorted(table_of(pages.open("costs.costs"), "cost_table")["Team"]) == [
         "No team",
         "sales",
     ]

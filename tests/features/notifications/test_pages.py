@@ -83,7 +83,7 @@ def test_an_on_call_schedule_shows_who_is_on_call_and_is_edited(module_pages: Pa
     field(press(at, "Edit"), "Shift length").set_value("1d")
     assert "in shifts of 1d" in press(at, "Save").text[0].value
     module_pages.open("notifications.notifications", new="rota")
-    assert module_pages.went == [("alerts", {"tab": "on_call", "new": "rota"})]
+    assert module_pages.went == [("channels", {"tab": "on_call", "new": "rota"})]
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,7 @@ def test_an_uploaded_module_creates_a_plugin(served: ServedNode, pages: Pages) -
     at.file_uploader[0].set_value(("new.wasm", module, "application/wasm")).run(timeout=30)
     press(at, "Add")
     assert pages.client.plugins.read("new")["module"] == sha256(module).hexdigest()
-    assert pages.went == [("integrations", {"tab": "plugins", "plugin": "new"})]
+    assert pages.went == [("subscriptions", {"tab": "plugins", "plugin": "new"})]
 
 
 def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(

@@ -243,7 +243,7 @@ def test_the_endpoints_report_links_to_the_circuit_breakers(api, module_pages):
     app = module_pages.open("reports.reports", report="endpoints")
     assert_rendered(app)
     press(app, "Circuit breakers and limits")
-    assert module_pages.went == [("circuit_breakers", {})]
+    assert module_pages.went == [("targets", {})]
 
 
 def test_a_period_without_runs_offers_today_and_a_month_is_scheduled_monthly(api, module_pages):

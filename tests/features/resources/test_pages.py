@@ -135,7 +135,7 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
     at.text_input(key="resources_filter").set_value("nothing").run(timeout=30)
     assert not table_of(at, "resources_table").ids
     press(at, "Open the On-call page")
-    assert module_pages.went == [("alerts", {"tab": "on_call"})]
+    assert module_pages.went == [("channels", {"tab": "on_call"})]
 
 
 @pytest.mark.slow

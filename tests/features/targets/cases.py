@@ -10,7 +10,7 @@ CASES = {
 WITHOUT_INPUT = ("list_protocols", "use_of_targets")
 
 PAGES = [
-    ("targets.circuit_breakers", {}),
+    ("targets.targets", {}),
     ("targets.connections", {}),
     ("targets.connections", {"id": "default/$resource:connection"}),
 ]

@@ -14,7 +14,7 @@ from tests.kit.tables import tables_of
 
 @pytest.mark.slow
 def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages: Pages) -> None:
-    at = pages.open("targets.circuit_breakers")
+    at = pages.open("targets.targets")
     assert "No endpoint was called recently" in texts(at)
     client, store, target = pages.client, served.door.store, served.url.removeprefix("http://")
     client.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": served.url}})
@@ -23,7 +23,7 @@ def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages:
     assert "testing]" in texts(at.run())
     assert "9 of 10 calls failed" in texts(at)
     for namespace, tables in (("default", 1), ("web", 0)):
-        assert len(tables_of(pages.open("targets.circuit_breakers", ns=namespace))) == tables
+        assert len(tables_of(pages.open("targets.targets", ns=namespace))) == tables
     at.text_input(key="target_reason").input("a new disk")
     press(at, "Block")
     (opened,) = store.view.circuits()
