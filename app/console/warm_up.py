@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 import inspect
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache, partial
 from typing import Final
@@ -63,26 +63,24 @@ def _warm_up(client: ApiClient, namespace: str, zone: str) -> None:
 
 
 def send_first_requests(client: ApiClient, namespace: str, zone: str) -> None:
-    """Send what the menu's pages would, and discard the responses."""
-    empty_query = {"sql": "FROM executions LIMIT 0"}
-    requests: list[Callable[[], object]] = [
-        partial(start_analysis_process, client),
-        partial(client.send, "POST", "/api/v1/sql", document=empty_query, timeout=REPORT_TIMEOUT_S),
-        client.templates.list,
-        partial(_request_analyses, client, namespace, zone),
-    ]
-    for request in requests:
-        with suppress(ApiError, Unreachable):  # the page that needs it reports the error
-            request()
+    """Send what the menu's pages would, and discard the responses. Each page reports its errors."""
+    with suppress(ApiError, Unreachable):
+        for request in _first_requests(client, namespace, zone):
+            with suppress(ApiError):
+                request()
 
 
-def _request_analyses(client: ApiClient, namespace: str, zone: str) -> None:
-    """Request the recommendations, the plan and the weekly report, which the node then caches."""
+def _first_requests(client: ApiClient, namespace: str, zone: str) -> Iterator[Callable[[], object]]:
+    """Yield the requests that start a process on the node, or whose response it caches."""
+    send = partial(client.send, timeout=REPORT_TIMEOUT_S)
+    yield partial(start_analysis_process, client)
+    yield partial(send, "POST", "/api/v1/sql", document={"sql": "FROM executions LIMIT 0"})
+    yield client.templates.list
     if not 0 < client.jobs.list(limit=1).first()["total"] <= ANALYZED_JOBS_MAX:
         return
-    client.list_recommendations(namespace=namespace or None)
+    yield partial(client.list_recommendations, namespace=namespace or None)
     plan = {"namespace": namespace, "allow_cached": True}
-    client.send("POST", "/api/v1/night/plan", document=plan, timeout=REPORT_TIMEOUT_S)
+    yield partial(send, "POST", "/api/v1/night/plan", document=plan)
     week = TimeRange.parse("7d", zone=zone).without_today()
     report = {"from": week.since, "to": week.until, "zone": zone, "namespace": namespace or None}
-    client.send("GET", "/api/v1/reports/weekly", report, timeout=REPORT_TIMEOUT_S)
+    yield partial(send, "GET", "/api/v1/reports/weekly", report)

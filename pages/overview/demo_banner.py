@@ -7,7 +7,7 @@ from typing import Final
 
 import streamlit as st
 
-from app.console.panel import panel, parts
+from app.console.panel import element, panel, parts
 from app.console.session import Console
 from app.console.table import Link
 from app.console.widgets.format import plain
@@ -35,7 +35,7 @@ def demo_banner(console: Console) -> None:
     )
     removal = parts.button("Remove the demo", "remove") if console.may("job:delete") else None
     panel(
-        parts.notice("info", "Demo", parts.toned(text), *links, last=removal),
+        element("div.row.tour", element("b", "Demo"), parts.toned(text), *links, removal),
         key="demo_banner",
         actions={"remove": lambda _: st.dialog("Remove the demo?")(confirm_removal)(console)},
     )

@@ -50,10 +50,11 @@ class ReportView:
         self._summary(related)
         order = [index for row in self._report.grid() for index in row]
         sections, indexes = self._report.sections, self._parts_by_section()
+        mode = "editable" if self._editor else "fixed"
         with st.container(key="report_grid"):
             for position, index in enumerate(order):
                 section = sections[index]
-                key = f"report_tile_{position}_w{section.layout.width}_"
+                key = f"report_tile_{position}_w{section.layout.width}_{mode}"
                 with st.container(key=key, gap="xsmall"):
                     self._tile(section, indexes.get(index, []), position)
         if self._editor:

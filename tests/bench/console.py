@@ -80,17 +80,18 @@ _TIME_TO_COMPLETE: Final = """url => new Promise(done => {
     const isComplete = hasRun && !document.querySelector(pending) && document.querySelector(
       "[data-test-script-state=notRunning] [data-testid=stMain] [data-testid=stElementContainer]")
     completed = isComplete ? completed || performance.now() : 0
-    if (!completed || performance.now() - completed < 500) return
+    const hasTimedOut = performance.now() - begun > 60000
+    if (!hasTimedOut && (!completed || performance.now() - completed < 500)) return
     clearInterval(timer)
     watch.disconnect()
-    done(completed - begun)
+    done(hasTimedOut ? Infinity : completed - begun)
   }, 10)
   if (!url) return
   history.pushState({}, "", url)
   dispatchEvent(new PopStateEvent("popstate"))
 })"""
 """Goes to a URL, or waits for the page being loaded. Returns the milliseconds until it is complete,
-which it must remain for half a second."""
+which it must remain for half a second, or infinity after a minute."""
 DEMO_TIMEOUT_S: Final = 600
 READING_MS: Final = 5_000
 """How long the visitor looks at the first page."""
@@ -188,7 +189,7 @@ def installation(source: Path, folder: Path, *, is_large: bool) -> Iterator[str]
         node.stop()
 
 
-def time_menu(url: str, source: Path, entries: dict[str, str]) -> Iterator[Row]:
+def time_menu(url: str, source: Path, entries: dict[str, str], *, is_large: bool) -> Iterator[Row]:
     """Measure a first visit, and then each entry twice. Without entries, the menu's are added."""
     with sync_playwright() as playwright:
         browser = launch_chromium(playwright, "--js-flags=")
@@ -205,9 +206,12 @@ def time_menu(url: str, source: Path, entries: dict[str, str]) -> Iterator[Row]:
         page.wait_for_timeout(READING_MS)
         for link in [] if entries else page.locator(".st-key-menu a").all():
             entries[link.locator("p").inner_text()] = urlsplit(link.evaluate("a => a.href")).path
-        order = [*entries.items()]
+        overview, *others = entries.items()
+        # With many jobs, Schedules starts an analysis of minutes, which would slow down the rest.
+        last = [entry for entry in others if is_large and entry[0] == "Schedules"]
+        order = [entry for entry in (*others, overview) if entry not in last]
         times: dict[str, list[str]] = {name: [] for name in entries}
-        for name, path in [*order[1:], order[0]] * 2:
+        for name, path in order * 2 + last * 2:
             if source == ROOT or path == "/" or any(source.glob(f"pages/*{path}.py")):
                 times[name].append(f"{page.evaluate(_TIME_TO_COMPLETE, url + path):,.0f} ms")
             else:
@@ -231,7 +235,7 @@ def main() -> None:
             tempfile.TemporaryDirectory() as folder,
             installation(source.resolve(), Path(folder), is_large=arguments.large) as url,
         ):
-            for row in time_menu(url, source, entries):
+            for row in time_menu(url, source, entries, is_large=arguments.large):
                 sys.stdout.write(f"  {row.what:<42}{row.figure}\n")
 
 
