@@ -59,6 +59,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "editor?writes=weekly",
         "editor?id={job}&view=YAML",
         "workflow",
+        "workflow?new=1",
         "calendars",
         "secrets",
         "connections",

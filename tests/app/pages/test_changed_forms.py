@@ -185,7 +185,7 @@ def test_a_plugin_is_not_replaced_or_switched_back(
     at.file_uploader[0].set_value(("x.wasm", mine, "application/wasm")).run()
     theirs = upload_module(module_pages.client, other)["module"]
     plugins.create({"name": "x", "module": theirs})
-    assert_refused(at.button[1].click().run())
+    assert_refused(press(at, "Add"))
 
     at.file_uploader(key="module_x").set_value(("x.wasm", mine, "application/wasm")).run()
     plugins.patch("x", EDIT)

@@ -307,7 +307,7 @@ def test_overview_shows_the_target_the_last_error_and_who_is_alerted(node: PageN
     run = node.finished_run(job, response='{"message": "disk full"}')
     app = node.pages.open("jobs.job", id=job["id"])
     assert_rendered(app)
-    for expected in (job["webhook"]["url"], "disk full", "No alerts are sent", "02:30 on "):
+    for expected in (job["webhook"]["url"], "disk full", "No alerts are sent", ", 02:30"):
         assert expected in texts(app)
     assert panel_params(app, "Open the run") == [{"id": run}]
 
