@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import product
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
@@ -27,8 +28,8 @@ if TYPE_CHECKING:
 PAGE = Page("Replay", ":material/slow_motion_video:", 5, "Replay")
 
 UPLOAD, _FILE = "replay_upload", "replay_file"
-SEARCHED_RUNS: Final = 50
-"""How many recent runs are searched for one that has recorded steps."""
+SEARCHED_RUNS: Final = (3, 50)
+"""How many recent runs are searched for one that has recorded steps. The first few usually do."""
 
 
 def render(console: Console) -> None:
@@ -68,9 +69,11 @@ def _uploaded_file(console: Console) -> UploadedFile | None:
 
 def _latest_run(console: Console) -> str:
     """Return the ID of the latest failed run, or else of the latest run, or else ""."""
-    for statuses in (["failed"], ["success", "unknown", "cancelled"]):
+    for statuses, limit in product(
+        (["failed"], ["success", "unknown", "cancelled"]), SEARCHED_RUNS
+    ):
         page = console.client.executions.list(
-            status=statuses, namespace=console.namespace or None, limit=SEARCHED_RUNS
+            status=statuses, namespace=console.namespace or None, limit=limit
         ).first()
         if run := next(filter(_has_steps, page["executions"]), None):
             return run["id"]
