@@ -233,7 +233,7 @@ def test_imported_log_shows_its_anomalies(
     page.get_by_role("link", name="Anomalies").click()
     page.wait_for_url("**/anomalies*")
     idle(page)
-    expect(page.locator(".js-plotly-plot")).to_be_visible()
+    expect(page.locator(".js-plotly-plot, .st-key-anomaly [role=img]")).to_be_visible()
     expect(page.get_by_text("Imported: this cluster has no such job.")).to_be_visible()
     idle(page)
     assert not accessibility_violations(page)

@@ -145,6 +145,17 @@ def test_linked_anomaly_is_selected_and_its_detector_is_stored_in_the_url(node: 
     assert app.selectbox(key=f"detector_{job}").value == "lasting_change"
 
 
+def test_an_anomalys_menu_shows_its_runs_detector_and_comments(node: PageNode) -> None:
+    app = node.pages.open("anomalies.anomalies", finding="fin_1")
+    assert not app.selectbox
+    assert not app.text_area
+    assert press(app, "Show the detection method").selectbox
+    assert press(app, "Add a comment").text_area
+    assert not app.selectbox
+    assert_rendered(press(app, "Show the runs"))
+    assert app.query_params["anomalies_show"] == "runs"
+
+
 def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: PageNode) -> None:
     app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1")
     app.text_input(key="note_fin_1").input("known")
