@@ -13,7 +13,7 @@ from http import HTTPStatus
 from typing import Final
 from urllib.parse import quote
 
-from starlette.websockets import WebSocket, WebSocketDisconnect
+from starlette.websockets import WebSocket, WebSocketDisconnect, WebSocketDisconnected
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus, WebSocketException
 
@@ -30,6 +30,11 @@ TRY_AGAIN: Final = 1013
 
 async def proxy_room(socket: WebSocket) -> None:
     """Forward WebSocket frames between a browser and a co-editing session until one disconnects."""
+    with suppress(WebSocketDisconnect, WebSocketDisconnected):  # the user has left the page
+        await _proxy(socket)
+
+
+async def _proxy(socket: WebSocket) -> None:
     url, api_key = client_environment()
     credential = api_key or socket.cookies.get(session_cookie_name(url), "")
     url = await choose_node(url)

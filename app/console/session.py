@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from http import HTTPStatus
 from typing import Any, TypeVar
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import httpx
 import streamlit as st
+from streamlit.runtime.scriptrunner import get_script_run_ctx
 
 from app.client.api import TIMEOUT_S, ApiClient
 from app.client.errors import ApiError, Unreachable, manual_topic
@@ -147,6 +148,7 @@ class Console:
             params.pop(name, None)
         if st.session_state.get(SHOWN, ("",))[0] == page:  # it must drop its other filters too
             st.session_state[SHOWN] = page, None
+        _release_params(params)
         st.switch_page(self._pages[page], query_params=params)
 
     def link(self, label: str, page: str, **params: str) -> None:
@@ -228,6 +230,14 @@ class Console:
         messages = [plain(format_warning(warning)) for warning in warnings]
         icon = ":material/warning:" if messages else ":material/check:"
         self.flash("\n\n".join(filter(None, [text, *messages])), icon)
+
+
+def _release_params(names: Iterable[str]) -> None:
+    """Unbind URL parameters from the widgets that are shown, or Streamlit refuses to set them."""
+    if context := get_script_run_ctx():
+        with context.session_state.query_params() as params:
+            for binding in filter(None, map(params.get_binding_for_param, names)):
+                params.unbind_widget(binding.widget_id)
 
 
 def show_failure(error: ApiError | Unreachable) -> None:

@@ -77,7 +77,9 @@ def run_table(
         rows = _fetch(console, runs, page)
         if show_answer and page.is_shown:
             is_part = page.sort or page.cursor or runs.search or runs.status or runs.ids
-            show_answer(*runs_summary(rows.rows, is_latest=not is_part))
+            summary = runs_summary(rows.rows, is_latest=not is_part)
+            only_logs_can_match = runs.search and not rows.rows
+            show_answer(*(("No job or error matches.", "") if only_logs_can_match else summary))
         return rows
 
     def draw() -> None:

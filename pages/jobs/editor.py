@@ -244,7 +244,9 @@ def _unsaved_notice(draft: Draft) -> None:
 def _show_errors(draft: Draft, shown_fields: tuple[str, ...]) -> None:
     """Show that saving failed, with the errors that are not shown beside a field."""
     if draft.errors:
-        st.markdown(f":red[:material/error: Not saved: {counted(len(draft.errors), 'error')}]")
+        fields = ", ".join(dict.fromkeys(name for name, _ in draft.errors if name))
+        summary = counted(len(draft.errors), "error") + (f", in {plain(fields)}" if fields else "")
+        st.markdown(f":red[:material/error: Not saved: {summary}]")
     for name, text in draft.errors:
         if not any(error_belongs_to(name, field) for field in shown_fields):
             st.error(plain(f"{name} {text}".strip()), icon=":material/error:")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -16,6 +16,7 @@ from app.console.widgets.layout import more_menu
 from app.console.widgets.live import showing_errors
 from app.console.widgets.pauses import pause_dialog
 from app.console.widgets.run_inputs import changed_inputs
+from engine.core.english import abridged_list
 from engine.model.jobs.job import TEMPLATE_TAG
 from engine.timing.parse import MANUALLY, is_reboot
 from pages.jobs.definition import is_editor_open, open_editor, protocol_of
@@ -26,6 +27,8 @@ from pages.work.run_work import offer_repair, repair_job_button
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
+
+NAMES_MAX: Final = 3
 
 
 def job_actions(console: Console, job: types.Job) -> None:
@@ -94,9 +97,13 @@ def _toggle_enabled(console: Console, job: types.Job, seen: tuple[str, int] | No
     )
 
 
-def _date_field(console: Console, job: types.Job) -> str:
+def _may_run_for_date(console: Console, job: types.Job) -> bool:
     has_dates = job["schedule"] != MANUALLY and not is_reboot(job["schedule"])
-    if not (has_dates and console.may("execution:replay", job["namespace"])):
+    return has_dates and console.may("execution:replay", job["namespace"])
+
+
+def _date_field(console: Console, job: types.Job) -> str:
+    if not _may_run_for_date(console, job):
         return ""
     # The browser's date field drops an incomplete date, which would start a run for today.
     return st.text_input(
@@ -124,6 +131,10 @@ def _run_dialog(console: Console, job: types.Job, drafts: dict[str, RepairDraft]
                 console.go("work", work_q=f"{job['namespace']}/{job['name']}")
         return
     st.caption("The saved version runs once now. Its schedule is not affected.")
+    if dependents := job.get("waited_for_by"):
+        names = plain(abridged_list([name.rpartition("/")[2] for name in dependents], NAMES_MAX))
+        remedy = " To run the whole chain, enter a date." if _may_run_for_date(console, job) else ""
+        st.info(f"This starts no new runs of the jobs that depend on it: {names}.{remedy}")
     offer_repair(console, job)
     inputs = changed_inputs(job, key=job["id"])
     body: types.RunInputs | None = {"inputs": inputs} if inputs else None

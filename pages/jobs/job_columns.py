@@ -48,6 +48,7 @@ SAID_BY_HEALTH: Final = {
 SWITCH_ON: Final = "Switch on"
 SWITCH_OFF: Final = "Switch off"
 """The labels of the actions that a job's switch starts."""
+_TIME_OF_DAY: Final = re.compile(r"\d:\d\d")
 
 
 class JobList:
@@ -98,7 +99,9 @@ class JobList:
                 sort="last_run",
                 is_minor=True,
             ),
-            Column("Schedule", _schedule, style="prose", is_minor=True),
+            Column(
+                "Schedule", lambda job: _schedule(job, zone_of(job)), style="prose", is_minor=True
+            ),
             Column(
                 "Next run",
                 lambda job: when(job["next_run"], zone_of(job), is_relative=False),
@@ -179,8 +182,11 @@ def _last_run(job: types.ListedJob) -> str | None:
     return job["last_run"] or (runs[-1]["scheduled_time"] if runs else None)
 
 
-def _schedule(job: types.ListedJob) -> Cell:
+def _schedule(job: types.ListedJob, shown_zone: str) -> Cell:
     description = (job.get("words") or job["schedule"]).replace(f", {job['timezone']}", "", 1)
     if job.get("follows_upstream"):
         return text(after_upstream(job), tooltip=f"{description} · {job['timezone']}")
-    return text(description, tooltip=f"{description}\n{job['schedule']} · {job['timezone']}")
+    tooltip = f"{description}\n{job['schedule']} · {job['timezone']}"
+    if job["timezone"] != shown_zone and _TIME_OF_DAY.search(description):
+        description += f" {job['timezone']}"
+    return text(description, tooltip=tooltip)

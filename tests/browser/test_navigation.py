@@ -9,7 +9,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import idle
 from tests.kit.cluster import Node, job
-from tests.kit.console import GO_TO
+from tests.kit.console import GO_TO, choose_in_menu
 
 pytestmark = pytest.mark.browser
 
@@ -125,3 +125,18 @@ def test_a_job_does_not_open_on_the_tab_of_another(node: Node, console: str, pag
     page.get_by_role("option", name="tab-second").first.click()
     page.wait_for_url(f"**/job?id={second}")
     expect(page.get_by_role("tab", name="Overview")).to_have_attribute("aria-selected", "true")
+
+
+def test_an_action_can_set_a_filter_of_the_page_that_is_shown(
+    node: Node, console: str, page: Page
+) -> None:
+    document = job("removed", f"{node.url}/echo", schedule="@yearly")
+    created = node.request("POST", "/api/v1/jobs", json=document)
+    node.request("DELETE", f"/api/v1/jobs/{created['id']}")
+    page.goto(f"{console}/jobs?jobs_state=enabled")
+    for entry, state in (("Pause jobs", "paused"), ("Restore a deleted job", "deleted")):
+        idle(page)
+        choose_in_menu(page, entry)
+        page.wait_for_url(f"**/jobs?jobs_state={state}")
+        expect(page.get_by_role("combobox", name="State")).to_have_value(state)
+    expect(page.get_by_role("link", name="removed")).to_be_visible()

@@ -16,6 +16,7 @@ from app.features.executions.schemas import Execution
 from app.node.services import Services
 from engine.core.clock import from_datetime
 from engine.history.queries.resource_versions import resource_history
+from engine.history.storage.run_rows import imported_by
 from engine.model.credentials.literal_secrets import literal_secrets
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.references import keys_used_by
@@ -171,7 +172,8 @@ def machine_changes(record: RunRecord, earlier: Sequence[RunRecord]) -> Iterator
 
 def machines(step: StepRecord) -> list[str]:
     """Return the nodes and workers that ran a step's commands."""
-    return sorted({run["node_id"] for run in step.runs if runs_a_command(run) and run["node_id"]})
+    names = {run["node_id"] for run in step.runs if runs_a_command(run) and run["node_id"]}
+    return sorted(name for name in names if not name.startswith(imported_by("")))
 
 
 def _lacks_something(step: StepRecord) -> bool:

@@ -10,7 +10,7 @@ const LABELS = {
   out_of_date: "out of date",
   open: "in progress",
   queued: "queued",
-  skipped: "skipped",
+  skipped: "skipped or cancelled",
 }
 const MOVES = {
   ArrowLeft: [0, -1],
