@@ -222,8 +222,8 @@ def test_start_a_job_from_a_webhook(user: User, node: Node) -> None:
         user.click("option", re.compile("deploy"))
         user.click("button", "Create")
         shown = page.locator(".st-key-section_trigger_webhook code")
-        expect(shown).to_have_count(3)
-    url, secret, _ = shown.all_inner_texts()
+        expect(shown).to_have_count(2)
+    url, secret = shown.all_inner_texts()
     httpx.post(url, json={}, headers={"Authorization": f"Bearer {secret}"}).raise_for_status()
     wait_for(lambda: get(node, "jobs/default%2Fdeploy/executions")["total"], what="the job runs")
 
