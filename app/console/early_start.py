@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Final
 
 from starlette.requests import Request
@@ -38,7 +38,7 @@ def _start(cookies: dict[str, str]) -> None:
         url, api_key = client_environment()
         token = api_key or cookies.get(session_cookie_name(url))
         # The page reports any error, and a visitor who has yet to log in is refused.
-        with suppress(ApiError, Unreachable), ApiClient(url, token) as client:
+        with suppress(ApiError, Unreachable), closing(ApiClient(url, token)) as client:
             if "execution:read" in client.auth.whoami()["permissions"]:
                 start_analysis_process(client)
     finally:

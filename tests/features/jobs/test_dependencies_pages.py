@@ -43,6 +43,14 @@ def test_a_job_links_to_its_dependencies_and_dependents(module_pages: Pages) -> 
     assert module_pages.went == [("job", {"id": name}) for name in names]
 
 
+@pytest.mark.slow
+def test_run_now_names_the_dependents_that_it_does_not_start(module_pages: Pages) -> None:
+    job_id = create(module_pages, "first")
+    create(module_pages, "second", dependencies=["first"])
+    (notice,) = press(module_pages.open("jobs.job", id=job_id), "Run now").info
+    assert "depend on it: second. To run the whole chain, enter a date." in notice.value
+
+
 def test_a_pending_run_links_to_its_dependency(
     module_pages: Pages, module_node: ServedNode
 ) -> None:
