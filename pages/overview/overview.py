@@ -12,7 +12,7 @@ import streamlit as st
 
 from analytics.charts.units import milliseconds
 from app.console.page import Page
-from app.console.panel import Element, panel, parts
+from app.console.panel import Element, element, panel, parts
 from app.console.session import Console
 from app.console.table import Link
 from app.console.widgets.format import display_now, percent
@@ -23,7 +23,7 @@ from app.console.widgets.time_range import TimeRange, time_range_control
 from engine.core.english import counted
 from pages.explore.trend_tiles import relative_change, trend_chart, trend_tile
 from pages.overview.attention import Situation, find_problems, read_situation
-from pages.overview.demo_banner import demo_banner
+from pages.overview.demo_tour import confirm_removal, demo_tour
 from pages.overview.inbox import show_inbox
 from pages.overview.recent_days import show_recent_days
 from pages.overview.welcome import show_welcome
@@ -54,13 +54,17 @@ def render(console: Console) -> None:
     now = display_now().astimezone(ZoneInfo(console.zone))
     place = console.zone.rpartition("/")[2].replace("_", " ")
     with header("Overview", f"{now:%A %-d %B}, with times in {place}"):
-        if console.may("job:create") and st.button("New job", type="primary", shortcut="N"):
+        has_demo = demo_tour(console)
+        if console.may("job:create") and st.button(
+            "New job", type="primary", shortcut="N", key="shortcut_new_job"
+        ):
             console.go("editor")
         menu = st.container(width="content")
-    demo_banner(console)
     body = st.container()
-    with st.container(horizontal=True, horizontal_alignment="right"):
+    with st.container(horizontal=True, horizontal_alignment="right", key="overview_period"):
         period = time_range_control(console, "24h")
+    if has_demo:
+        st.caption("The demo's jobs have a synthetic history.")
     with menu:
         entries: dict[str, Callable[[], None]] = {
             "All incidents": partial(console.go, "notifications"),
@@ -70,6 +74,10 @@ def render(console: Console) -> None:
                 "sql", sql=RunFilter(period).sql(console, FIGURES_SQL)
             ),
         }
+        if has_demo and console.may("job:delete"):
+            entries["Remove the demo"] = partial(
+                st.dialog("Remove the demo?")(confirm_removal), console
+            )
         more_menu(entries, key="overview")
     with body:
         live("overview_live", partial(_content, console, period), pace_s=PACE_S, every="30s")
@@ -116,6 +124,12 @@ def _figures(console: Console, overview: types.Overview, period: TimeRange) -> E
         figures[f"{percent(overview['success_rate'])} succeeded"] = replace(runs, status="success")
     if (lateness := overview["lateness_ms"]["p95"]) is not None:
         figures[f"95% started within {milliseconds(lateness)}"] = replace(runs, sort="-lateness")
-    links = (parts.link(Link("executions", shown.params), text) for text, shown in figures.items())
+    links = (_figure(text, runs) for text, runs in figures.items())
     notice = parts.toned(overview.get("notice", ""), "warn")
-    return parts.section(period.label(console.zone), "", parts.links(*links, notice))
+    return parts.section(period.label(console.zone), "", element("div.row.totals", *links, notice))
+
+
+def _figure(text: str, runs: RunFilter) -> Element:
+    number, _, label = text.partition(" ")
+    link = Link("executions", runs.params)
+    return parts.link(link, element("span.figure", number), f" {label}", look="quiet")

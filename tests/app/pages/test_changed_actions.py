@@ -422,7 +422,7 @@ def test_cancel_does_not_reach_a_later_workflow_run(node: PageNode) -> None:
 
 def test_removing_the_demo_keeps_a_job_that_was_created_meanwhile(node: PageNode) -> None:
     node.client.demo.load(history="1d")
-    at = node.pages.open_part("overview.demo_banner", "confirm_removal")
+    at = node.pages.open_part("overview.demo_tour", "confirm_removal")
     job = node.create_job("mine", namespace=facts.NAMESPACE)["id"]
     press(at, "Remove")
     assert [row["id"] for row in node.client.jobs.list(namespace=facts.NAMESPACE)] == [job]

@@ -209,7 +209,7 @@ def test_removal_leaves_only_what_the_user_made_or_uses(node: Node, console: Pag
     node.request("POST", "/api/v1/bins", json={"name": "mine", "namespace": "demo-shop"})
     reworded = {"name": "demo-bank-holidays", "country": "DE", "description": "Closed banks"}
     node.request("PUT", "/api/v1/calendars/demo-bank-holidays", json=reworded)
-    dialog = console.open_part("overview.demo_banner", "confirm_removal")
+    dialog = console.open_part("overview.demo_tour", "confirm_removal")
     press(dialog, "Remove")
     assert [job["name"] for job in get(node, "jobs")["jobs"]] == ["mine"]
     kinds = {kind["name"]: kind["total"] for kind in get(node, "kinds")["kinds"] if kind["total"]}
@@ -223,4 +223,4 @@ def test_removal_leaves_only_what_the_user_made_or_uses(node: Node, console: Pag
     assert get(node, "executions")["executions"] == []
     assert get(node, "incidents?state=open")["total"] == get(node, "findings")["total"] == 0
     assert node.request("DELETE", "/api/v1/demo")["in_use"] == ["calendar demo-bank-holidays"]
-    assert "Remove the demo" not in unescaped_texts(console.open("overview.overview"))
+    assert "synthetic" not in unescaped_texts(console.open("overview.overview"))

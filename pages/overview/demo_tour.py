@@ -1,4 +1,4 @@
-"""The overview's banner for the demo: a label, a short tour, and a button that removes the demo."""
+"""Overview's tour of the demo, and the dialog that removes the demo."""
 
 from __future__ import annotations
 
@@ -18,27 +18,21 @@ TOUR_TAG: Final = "demo-tour"
 """The tag of the demo company's jobs that the tour leads to."""
 
 
-def demo_banner(console: Console) -> None:
-    """Show the banner if there are demo jobs. Only the demo company has a tour."""
+def demo_tour(console: Console) -> bool:
+    """Show the tour if the demo company is loaded, and return whether there are any demo jobs."""
     jobs = console.client.jobs
     tour = jobs.list(tag=[DEMO_TAG, TOUR_TAG]).first()["jobs"]
-    if not tour and not jobs.list(tag=[DEMO_TAG], limit=1).first()["total"]:
-        return
-    stops = _tour(console, {job["tags"][TOUR_TAG]: job["id"] for job in tour}) if tour else ()
-    links = (
-        parts.link(stop, f"{number}. {label}") for number, (label, stop) in enumerate(stops, 1)
+    if not tour:
+        return jobs.list(tag=[DEMO_TAG], limit=1).first()["total"] > 0
+    stops = _tour(console, {job["tags"][TOUR_TAG]: job["id"] for job in tour})
+    lines = (
+        element("p", parts.link(stop, f"{number}. {label}"))
+        for number, (label, stop) in enumerate(stops, 1)
     )
-    text = (
-        "Example Outfitters is fictional, and its history is synthetic."
-        if tour
-        else "The example jobs in the namespace demo and their history are synthetic."
-    )
-    removal = parts.button("Remove the demo", "remove") if console.may("job:delete") else None
-    panel(
-        element("div.row.tour", element("b", "Demo"), parts.toned(text), *links, removal),
-        key="demo_banner",
-        actions={"remove": lambda _: st.dialog("Remove the demo?")(confirm_removal)(console)},
-    )
+    with st.popover("Take the demo's tour", icon=":material/explore:"):
+        note = element("p.muted", "Example Outfitters is fictional.")
+        panel(element("div.tour", note, *lines), key="demo_tour")
+    return True
 
 
 def _tour(console: Console, job_ids: dict[str, str]) -> Iterator[tuple[str, Link]]:
