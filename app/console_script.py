@@ -81,7 +81,7 @@ def main() -> None:
 
 def user_menu(console: Console, manual: Any) -> None:
     """Show the menu that has the time zone, the manual and the account."""
-    label = plain(console.person) or "Manual and options"
+    label = plain(console.person) or "Help and options"
     icon = ":material/person:" if console.person else ":material/help:"
     with st.popover(label, icon=icon, type="tertiary", key="person"):
         if manual:

@@ -200,16 +200,7 @@ def _empty_list(console: Console, analysis: types.AnomalyAnalysis) -> None:
     """Show the empty state, mentioning any anomalies that the filters hide."""
     hidden = _count_anomalies(console)
     if not hidden:
-        is_complete = analysis["state"] == "current" and analysis["examined"] > 0
-        empty_state(
-            "Nothing unusual found" if is_complete else analysis["summary"],
-            f"{analysis['summary']}. New anomalies appear here automatically."
-            if is_complete
-            else "A job is examined once it has 8 runs, or 20 if it runs more than twice a day.",
-            key="no_anomalies",
-        )
-        if not is_complete:
-            offer_history(console)
+        _show_progress(console, analysis)
         _await_findings(console, analysis)
         return
     empty_state(
@@ -218,6 +209,19 @@ def _empty_list(console: Console, analysis: types.AnomalyAnalysis) -> None:
         key="no_anomalies",
     )
     st.button("Show all", icon=":material/filter_alt_off:", on_click=_show_all)
+
+
+def _show_progress(console: Console, analysis: types.AnomalyAnalysis) -> None:
+    """Say why there are no anomalies: none was found, or runs are unexamined or too few."""
+    summary, automatic = analysis["summary"], "New anomalies appear here automatically."
+    if analysis["state"] == "current" and analysis["examined"]:
+        empty_state("Nothing unusual found", f"{summary}. {automatic}", key="no_anomalies")
+    elif analysis["state"] == "waiting":
+        empty_state(summary, automatic, key="no_anomalies")
+    else:
+        rule = "A job is examined once it has 8 runs, or 20 if it runs more than twice a day."
+        empty_state(summary, rule, key="no_anomalies")
+        offer_history(console)
 
 
 @st.fragment(key="findings_awaited", run_every=PACE_S)

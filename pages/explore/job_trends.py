@@ -63,7 +63,7 @@ def show_job_trends(console: Console, spec: ChartSpec, found: types.JobTrends) -
     below = parts.section(
         "Steady" if changed else "Jobs",
         order,
-        tiles(others, 44, has_axis=not changed),
+        tiles(others, 44, has_axis=False),
         more=_more(found),
     )
     panel(
@@ -94,9 +94,7 @@ def _answer(found: types.JobTrends, changed: Sequence[types.Trend], measure: str
         first = job_name(found["trends"][0]["job"])
         if found["jobs"] == 1:
             return parts.answer(f"{measure} of {first}.")
-        return parts.answer(
-            f"{measure} is highest for {first}.", f"{found['jobs']:,} jobs have it."
-        )
+        return parts.answer(f"{measure} is highest for {first}, of {found['jobs']:,} jobs.")
     steady = found["jobs"] - found["changed"]
     aside = {0: "", 1: "The other one is steady."}.get(steady, f"The other {steady:,} are steady.")
     is_complete = len(changed) == found["changed"]

@@ -43,7 +43,9 @@ TYPES: Final = {"workflows": True, "single jobs": False}
 
 def render(console: Console) -> None:
     with header("Jobs", console.times):
-        if console.may("job:create") and st.button("New job", type="primary", shortcut="N"):
+        if console.may("job:create") and st.button(
+            "New job", type="primary", shortcut="N", key="shortcut_new_job"
+        ):
             console.go("editor")
         more_menu(_menu_actions(console), key="jobs")
     show_answer = answer_line("jobs")

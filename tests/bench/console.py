@@ -26,6 +26,7 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 import httpx
+import psutil
 from playwright.sync_api import Page, sync_playwright
 
 from app.feature import features
@@ -93,6 +94,7 @@ _TIME_TO_COMPLETE: Final = """url => new Promise(done => {
 """Goes to a URL, or waits for the page being loaded. Returns the milliseconds until it is complete,
 which it must remain for half a second, or infinity after a minute."""
 DEMO_TIMEOUT_S: Final = 600
+QUIET_S: Final = 5
 READING_MS: Final = 5_000
 """How long the visitor looks at the first page."""
 
@@ -183,10 +185,23 @@ def installation(source: Path, folder: Path, *, is_large: bool) -> Iterator[str]
             else:
                 load = f"{node.url}/api/v1/demo?company=true"
                 httpx.post(load, timeout=DEMO_TIMEOUT_S).raise_for_status()
+                wait_for(lambda: has_examined(node), DEMO_TIMEOUT_S, "the demo's anomalies")
             with console_of(node, folder, source) as running:
                 yield running.url
     finally:
         node.stop()
+
+
+def has_examined(node: Node) -> bool:
+    """Return whether a node has found the anomalies, and is no longer busy with the new history."""
+    processes = [psutil.Process(node.pid), *psutil.Process(node.pid).children(recursive=True)]
+    try:
+        before_s = sum(process.cpu_times().user for process in processes)
+        time.sleep(QUIET_S)
+        is_quiet = sum(process.cpu_times().user for process in processes) - before_s < QUIET_S / 10
+    except psutil.NoSuchProcess:  # an analysis has just ended
+        return False
+    return is_quiet and bool(node.request("GET", "/api/v1/findings")["findings"])
 
 
 def time_menu(url: str, source: Path, entries: dict[str, str], *, is_large: bool) -> Iterator[Row]:

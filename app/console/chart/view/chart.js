@@ -16,7 +16,7 @@ function themeOf(frame) {
   }
   return {
     font,
-    title: { font: { color: text, size: 14 } },
+    title: { font: { color: text, size: 13 } },
     margin: { l: 8, r: 8, t: 48, b: 8 },
     paper_bgcolor: paper,
     plot_bgcolor: paper,
