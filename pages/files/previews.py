@@ -115,20 +115,22 @@ def show_figure(document: Mapping[str, Any], *, alt: str, key: str) -> None:
     """Show a Plotly figure, without the properties that only other versions of Plotly know."""
     # Validating a template takes longer than all the rest, and the browser does it again.
     template = document["layout"].get("template")
-    parts = {part: document.get(part) for part in ("data", "frames")}
-    try:
-        figure = go.Figure(
-            parts | {"layout": document["layout"] | {"template": {}}}, skip_invalid=True
-        )
-    except Exception as error:  # Plotly raises errors of many types for odd documents
-        raise UnreadableFileError("it is not a valid Plotly figure") from error
+    figure = _validated(document, document["layout"] | {"template": {}})
     height = min(int(figure.layout.height or FIGURE_HEIGHT_PX), 3 * HEIGHT_PX)
     traces = [*figure.data, *(trace for frame in figure.frames for trace in frame.data)]
     if not TRACE_TYPES.issuperset(trace.type for trace in traces):
         # Maps and 3D need Streamlit's copy of Plotly, which is three times as large.
-        figure = go.Figure(parts | {"layout": document["layout"]}, skip_invalid=True)
-        st.plotly_chart(figure, height=height, key=key, alt=alt, config=CONFIG)
+        whole = _validated(document, document["layout"])
+        st.plotly_chart(whole, height=height, key=key, alt=alt, config=CONFIG)
         return
     drawn = orjson.loads(figure.update_layout(height=height, width=None).to_json())
     drawn["layout"]["template"] = template if isinstance(template, dict) else {}
     plotly_figure(drawn, key=key, alt=alt)
+
+
+def _validated(document: Mapping[str, Any], layout: Mapping[str, Any]) -> go.Figure:
+    parts = {"data": document["data"], "layout": layout, "frames": document.get("frames")}
+    try:
+        return go.Figure(parts, skip_invalid=True)
+    except Exception as error:  # Plotly raises errors of many types for odd documents
+        raise UnreadableFileError("it is not a valid Plotly figure") from error

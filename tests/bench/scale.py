@@ -5,7 +5,10 @@ One node has ten million runs of 2,000 jobs; set `CHRONOS_ROWS` for fewer.
 
 from __future__ import annotations
 
+import json
 import os
+import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -17,13 +20,18 @@ from typing import Any, Final
 import psutil
 
 from tests.bench.sink import Sink
-from tests.bench.synthetic_history import write_history
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, job, wait_for
 
 JOBS: Final = 2_000
 EVERY_S: Final = 10
 ROWS: Final = int(os.environ.get("CHRONOS_ROWS", "10000000"))
+_WRITE: Final = """
+import json, pathlib, sys
+from tests.bench.synthetic_history import write_history
+folder, *arguments = json.load(sys.stdin)
+write_history(pathlib.Path(folder), *arguments)
+"""
 WARM_UP_S: Final = 15
 """Seconds after a start during which runs are not measured."""
 WINDOW_S: Final = 60
@@ -92,7 +100,9 @@ def scale() -> Iterator[Row]:
 def load_history(node: Node, jobs: list[dict[str, Any]]) -> dict[str, str]:
     """Restart a node with `ROWS` runs of these jobs, and return values for the paths' fields."""
     node.stop()
-    write_history(node.data_dir, jobs, ROWS, time.time_ns() // 1000)
+    arguments = json.dumps([str(node.data_dir), jobs, ROWS, time.time_ns() // 1000]).encode()
+    # The node's own checkout writes the history, because another may have a newer schema.
+    subprocess.run([sys.executable, "-c", _WRITE], input=arguments, cwd=node.source, check=True)
     node.start()
     wait_for(node.healthy, 600)
     names = _names(node, str(jobs[0]["id"]))
