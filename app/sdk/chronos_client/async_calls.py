@@ -1640,7 +1640,10 @@ class AsyncExplore(AsyncAsking):
     async def list_anomaly_trends(
         self, document: types.AnomalyTrendsRequest, *, idempotency_key: str | None = None
     ) -> types.Trends:
-        """Summarize the measure of each anomaly over time. One without a measure is left out."""
+        """Summarize the measure of each anomaly over time. One without a measure is left out.
+
+        The runs of the last minute may be missing.
+        """
         result: types.Trends = await self._asks(
             "POST", "/api/v1/explore/anomalies", document=document, key=idempotency_key
         )
