@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Mapping
+from datetime import datetime
 from statistics import median
 from typing import TYPE_CHECKING, Any, Final
 
@@ -177,9 +178,9 @@ def _recent_runs(job: types.ListedJob) -> Cell:
 
 
 def _last_run(job: types.ListedJob) -> str | None:
-    """Return the scheduled time of a job's latest run, or else of an imported one."""
-    runs = job.get("recent_runs")
-    return job["last_run"] or (runs[-1]["scheduled_time"] if runs else None)
+    """Return the latest scheduled time of a job's runs. A backfill of earlier days may be newer."""
+    times = [job["last_run"], *(run["scheduled_time"] for run in job.get("recent_runs", ()))]
+    return max(filter(None, times), key=datetime.fromisoformat, default=None)
 
 
 def _schedule(job: types.ListedJob, shown_zone: str) -> Cell:

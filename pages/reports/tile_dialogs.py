@@ -8,7 +8,7 @@ from typing import Any, Final
 import streamlit as st
 
 from analytics.reports.document import FULL_WIDTH
-from app.console.widgets.pin import TILE_WIDTH
+from app.console.widgets.pin import LIMIT_TO_PERIOD, TILE_WIDTH
 from engine.model.run_view import GROUPINGS, MEASURES, options_of
 from pages.reports.tile_editor import EDITED, Part, TileEditor
 
@@ -70,7 +70,9 @@ def _content_fields(part: Part) -> Part:
         name = st.text_input("File", file["name"], placeholder="chart.png", help=hint)
         return fields | {"file": file | {"job": job.strip(), "name": name.strip()}}
     if part.get("view") is None:
-        return fields | {"show": _choose("Display", QUERY_DISPLAYS, part.get("show", "all"))}
+        fields["show"] = _choose("Display", QUERY_DISPLAYS, part.get("show", "all"))
+        is_limited = st.checkbox(LIMIT_TO_PERIOD, not part.get("ignores_period"))
+        return fields | {"ignores_period": not is_limited}
     shown = _choose("Display", VIEW_DISPLAYS, "number" if part.get("show") == "number" else "all")
     return fields | {"show": shown, "view": _view_fields(part["view"])}
 

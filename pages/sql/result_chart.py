@@ -38,11 +38,15 @@ def result_chart(console: Console, request: dict[str, Any], result: QueryResult,
     """Show a result's chart, and in `menu` the controls that set the request's `chart`."""
     names = tuple(column["name"] for column in result.columns)
     chosen = st.session_state.setdefault(CHOSEN, {})
-    default = complete_options(QueryChart(), result)
-    start = chosen.get(names) or _saved_chart(request, result) or default
+    has_points = len(result.rows) > 1
+    default = complete_options(QueryChart(), result) if has_points else NO_CHART
+    saved = _saved_chart(request, result) if has_points or request["chart"] else None
+    start = chosen.get(names) or saved or default
     figures = st.container(gap="xsmall")
     with menu, st.container(horizontal=True, width=480):
-        options = chosen[names] = _controls(result, start, default, request["id"])
+        options = _controls(result, start, default, request["id"])
+    if has_points or options != NO_CHART:
+        chosen[names] = options
     is_needless = options == default == NO_CHART
     request["chart"] = None if is_needless else options.model_dump(exclude_defaults=True)
     if options != NO_CHART:

@@ -17,6 +17,7 @@ from app.console.widgets.layout import header, section
 from app.console.widgets.pin import pin_button
 from app.features.sql.calls import EXPLAIN_COLUMNS, translate_question
 from engine.core.ids import new_query_id
+from engine.model.kinds.query import QueryChart
 from engine.model.parameter import names_in
 from pages.sql import library
 from pages.sql.editor import TEXT, is_editor_shown, sql_editor
@@ -95,10 +96,23 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
             if console.may("query:update") and st.button("Save"):
                 library.save_dialog(console, document, query)
             if "answer" in st.session_state.get(REQUEST, {}):
-                pin_button(console, query["title"] if query else "Query result", query=document)
+                title = (query["title"] or query["name"]) if query else "Query result"
+                is_saved = query is not None and _is_unchanged(query, document)
+                pin_button(console, title, query=query if is_saved else document)
     with right:
         table_browser(console)
         _recent()
+
+
+def _is_unchanged(query: types.Query, document: Mapping[str, Any]) -> bool:
+    """Return whether the editor has a saved query's SQL, parameter values and chart."""
+
+    def content(fields: Mapping[str, Any]) -> object:
+        values = {given["name"]: library.default_text(given) for given in fields["parameters"]}
+        chart = QueryChart.model_validate(fields["chart"] or {})
+        return fields["sql"].strip(), values, chart
+
+    return content(query) == content(document)
 
 
 def _fill(query: types.Query | None) -> None:
@@ -138,6 +152,7 @@ def _ask(console: Console) -> None:
             if translation["query"]:
                 st.session_state[FILLED_WITH] = st.query_params[QUERY] = translation["query"]
             st.session_state[TEXT] = translation["sql"]
+            st.session_state.pop(REQUEST, None)  # its result does not answer the question
     if translation.get("message"):
         st.markdown(f":orange[:material/help: {plain(translation['message'])}]")
     elif translation.get("reading"):

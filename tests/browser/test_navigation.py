@@ -140,3 +140,15 @@ def test_an_action_can_set_a_filter_of_the_page_that_is_shown(
         page.wait_for_url(f"**/jobs?jobs_state={state}")
         expect(page.get_by_role("combobox", name="State")).to_have_value(state)
     expect(page.get_by_role("link", name="removed")).to_be_visible()
+
+
+def test_the_chosen_theme_survives_a_reload_of_another_page(console: str, page: Page) -> None:
+    page.goto(f"{console}/jobs")
+    idle(page)
+    page.get_by_test_id("stMainMenu").click()
+    page.get_by_role("menuitemradio", name="Dark").click()
+    page.keyboard.press("Escape")
+    page.locator(".st-key-menu").get_by_role("link", name="SQL").click()
+    page.wait_for_url("**/sql")
+    page.reload()
+    expect(page.locator(".stApp")).to_have_css("color-scheme", "dark")

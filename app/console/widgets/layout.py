@@ -11,6 +11,7 @@ import streamlit as st
 from streamlit.delta_generator import DeltaGenerator
 
 from app.client.errors import ApiError, Unreachable
+from app.client.policy_warnings import collect_warnings
 from app.console.session import Console, with_manual_link
 from app.console.widgets.format import manual_link, plain
 
@@ -139,9 +140,14 @@ def offer_history(console: Console) -> None:
 def _demo_button(console: Console) -> None:
     if st.button("Load the demo", icon=":material/science:"):
         with st.spinner("Loading the demo company and its history"):
-            loaded = console.attempt(partial(console.client.demo.load, company=True), "Demo loaded")
+            loaded = console.attempt(partial(_load_demo, console), "Demo loaded")
         if loaded is not None:
             st.rerun()
+
+
+def _load_demo(console: Console) -> object:
+    with collect_warnings():  # they are about the demo's resources, and not the user's
+        return console.client.demo.load(company=True)
 
 
 def confirm_button(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Collection, Mapping
 from contextlib import ExitStack
 from itertools import count
@@ -23,6 +24,8 @@ NUMBER_WIDTH: Final = 4
 DEFAULT_PERIOD: Final = "7d"
 """The period of a report that names none."""
 MENU: Final = "pin_menu"
+LIMIT_TO_PERIOD: Final = "Limit it to the report's period"
+_QUERY_FIELDS: Final = ("sql", "parameters", "chart", "columns")
 _PATH: Final = "/api/v1/report_definitions"
 
 
@@ -33,9 +36,10 @@ def pin_button(
     view: RunView | None = None,
     query: Mapping[str, Any] | None = None,
 ) -> None:
-    """Offer to pin a view, or the `sql`, `parameters` and `chart` of an unsaved query.
+    """Offer to pin a view, a saved query, or the `sql`, `parameters` and `chart` of an unsaved one.
 
-    A view is pinned with the period of the page's time range control.
+    A view is pinned with the period of the page's time range control. Only a saved query has a
+    `name`. It is copied if the report is in another namespace.
     """
     if not console.may(PERMISSION):
         return
@@ -63,6 +67,8 @@ def _form(
         part: dict[str, Any] = {"title": st.text_input("Tile title", title), "width": TILE_WIDTH}
         if st.checkbox("Show as a single number"):
             part |= {"show": "number", "width": NUMBER_WIDTH}
+        if query is not None and not st.checkbox(LIMIT_TO_PERIOD):
+            part["ignores_period"] = True
         if shown and period and ref:
             label = f"Set the report's period to: {shown.label(console.zone)}"
             period = period if st.checkbox(label, value=True) else ""
@@ -72,7 +78,9 @@ def _form(
     if is_submitted and (
         saved := console.attempt(lambda: _pin(console, ref, name, part, query, period))
     ):
-        st.success(f"Pinned to {plain(saved['title'] or saved['name'])}.")
+        source = saved["queries"][-1]["query"]
+        origin = f" The tile shows the saved query {plain(source)}." if source else ""
+        st.success(f"Pinned to {plain(saved['title'] or saved['name'])}.{origin}")
         console.link(
             "Open report", "reports", report=ref_of(saved), **(shown.params if shown else {})
         )
@@ -108,13 +116,17 @@ def _pin(
     )
     with ExitStack() as on_failure:
         if query is not None:
-            name = _free_name(part["title"], taken)
-            taken.add(name)
-            document = {**query, "name": name, "namespace": namespace, "title": part["title"]}
-            saved = client.request("POST", "/api/v1/queries", document=document)
-            if console.may("query:delete", namespace):
-                on_failure.callback(client.request, "DELETE", f"/api/v1/queries/{namespace}/{name}")
-            part = part | ({"query": name} if "show" in part else query_tile(saved))
+            is_readable = query.get("built_in") or query.get("namespace") == namespace
+            if not is_readable:
+                name = _free_name(part["title"], taken)
+                taken.add(name)
+                document = {field: query[field] for field in _QUERY_FIELDS if field in query}
+                document |= {"name": name, "namespace": namespace, "title": part["title"]}
+                query = client.request("POST", "/api/v1/queries", document=document)
+                if console.may("query:delete", namespace):
+                    path = f"/api/v1/queries/{namespace}/{name}"
+                    on_failure.callback(client.request, "DELETE", path)
+            part = part | ({"query": query["name"]} if "show" in part else query_tile(query))
         if ref:
             stored = client.request("GET", f"{_PATH}/{ref}")
             document = fields | {"queries": [*stored["queries"], part]}
@@ -129,6 +141,7 @@ def _pin(
 
 
 def _free_name(title: str, taken: Collection[str]) -> str:
-    stem = "-".join(re.findall(r"[a-z0-9]+", title.lower()))[:100] or "untitled"
+    letters = unicodedata.normalize("NFKD", title).encode("ascii", "ignore").decode()
+    stem = "-".join(re.findall(r"[a-z0-9]+", letters.lower()))[:100] or "untitled"
     names = (f"{stem}-{number}" if number > 1 else stem for number in count(1))
     return next(name for name in names if name not in taken)

@@ -302,7 +302,7 @@ class ReportGenerator:
         return structs.replace(section, tables=tables, prose=section.prose + notes)
 
     def _query_section(self, part: ReportPart, query: Query, table_name: str) -> Section | None:
-        query, notes = self._in_period(query) if part.is_tile else (query, ())
+        query, notes = self._in_period(part, query) if part.is_tile else (query, ())
         self.queries.append(self._describe_query(part, query))
         with _naming(query):
             rows = self.run(query, part.parameters)
@@ -323,9 +323,13 @@ class ReportGenerator:
                 section, prose=section.prose + notes, charts=self._charts(part, query, rows)
             )
 
-    def _in_period(self, query: Query) -> tuple[Query, tuple[str, ...]]:
+    def _in_period(self, part: ReportPart, query: Query) -> tuple[Query, tuple[str, ...]]:
         """Limit a tile's query to the report's period, or else return a note that it ignores it."""
-        if (sql := sql_in_period(query.spec, self._parameters)) is None:
+        sql = sql_in_period(query.spec, self._parameters)
+        names_period = sql == query.spec.sql
+        if part.ignores_period and not names_period:
+            return query, ("This query is not limited to the period.",)
+        if sql is None:
             return query, ("This query is not limited to the period. Use $since and $until.",)
         return Query(structs.replace(query.resource, body=query.resource.body | {"sql": sql})), ()
 

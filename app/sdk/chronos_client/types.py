@@ -9089,6 +9089,8 @@ class ReportPart(TypedDict):
     """The tile's width, in a grid of 12 columns."""
     height: NotRequired[int | None]
     """The height of its chart, in pixels."""
+    ignores_period: NotRequired[bool]
+    """Whether a query's tile reads all dates, instead of only the rows of the report's period."""
 
 
 class ReportRequest(TypedDict):

@@ -56,6 +56,8 @@ class ReportPart(Checked):
     """The tile's width, in a grid of 12 columns."""
     height: Annotated[int | None, Field(ge=160, le=800)] = None
     """The height of its chart, in pixels."""
+    ignores_period: bool = False
+    """Whether a query's tile reads all dates, instead of only the rows of the report's period."""
 
     @property
     def is_tile(self) -> bool:
@@ -70,6 +72,8 @@ class ReportPart(Checked):
             raise ValueError("a file has no parameters, and its type decides how it is shown")
         if self.view and (self.parameters or self.show not in ("all", "chart", "number")):
             raise ValueError("a view is shown as a chart or a number, and has no parameters")
+        if self.ignores_period and not self.query:
+            raise ValueError("only a query can ignore the period")
         if self.is_tile and self.show == "figures":
             raise ValueError("headline figures have no width or height")
         return self

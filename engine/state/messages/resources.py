@@ -100,6 +100,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         tiles = [part for body in reports for part in body.get("queries", ())]
         if any("file" in tile for tile in tiles):
             return 7, "a report that shows a job's file"
+        if any("ignores_period" in tile for tile in tiles):
+            return 7, "a tile that ignores the report's period"
         if any(tile.get("show") == "number" for tile in tiles):
             return 7, "a tile that shows a single number"
         if any(draft.kind == "report" and "period" in draft.body for draft in self.save):

@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+from html import unescape
 
 import pytest
 
@@ -168,7 +169,8 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
             app = pages.open("executions.execution", id=run["id"])
             html = download_session(pages.client, run["id"], "html").decode()
         assert_rendered(app)
-        shown = unescaped_texts(app) + "".join(each.proto.body for each in app.get("html"))
+        frame = "".join(element.proto.body for element in app.get("html"))
+        shown = unescaped_texts(app) + unescape(frame)
         for text in (
             "3 rows, 2 columns",
             "'admin:***'",

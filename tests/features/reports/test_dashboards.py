@@ -21,6 +21,8 @@ from app.features.reports.downloads import generate_report
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US, SystemClock, rfc3339
 from engine.model.kinds import KINDS
 from engine.state.messages.resources import ApplyResources, Draft
+from pages.sql.sql import REQUEST
+from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import links, pages_of
 from tests.kit.page_node import assert_rendered, field, press, unescaped_texts
 from tests.kit.panels import panel_params, panel_texts, press_in_panel
@@ -132,6 +134,7 @@ def test_an_invalid_part_is_refused(api, part):
     ("part", "level"),
     [
         ({"query": "q", "show": "number"}, 7),
+        ({"query": "q", "ignores_period": True}, 7),
         ({"query": "q"}, 3),
         ({"query": "q", "width": 6}, 6),
         ({"query": "", "view": {}}, 6),
@@ -146,8 +149,10 @@ def test_only_tiles_need_upgraded_nodes(part, level):
 
 def pin(pages, report, *, is_number=False, **params):
     """Pin a view of Explore to a new report."""
-    app = pages.open("explore.explore", **params)
+    return submit_pin(pages.open("explore.explore", **params), report, is_number=is_number)
 
+
+def submit_pin(app, report, *, is_number):
     def run():
         app.session_state[MENU] = True
         return app.run()
@@ -314,6 +319,23 @@ def test_a_tile_with_a_date_parameter_keeps_its_own_period(api):
     (tile,) = generate(api, "own-period", [{"query": "from-day", "width": 4}])["sections"]
     assert "not limited to the period" in tile["prose"][0]
     assert tile["tables"][0]["rows"] == [[80]]
+
+
+def test_a_tile_can_ignore_the_period(api):
+    api.queries.create({"name": "ever", "sql": "SELECT count(*) FROM runs"})
+    parts = [{"query": "ever", "width": 4, "ignores_period": choice} for choice in (False, True)]
+    limited, whole = generate(api, "periods", parts)["sections"]
+    assert (limited["tables"][0]["rows"], whole["tables"][0]["rows"]) == ([[40]], [[80]])
+    assert "This query is not limited to the period." in whole["prose"]
+
+
+def test_a_pinned_saved_query_is_not_copied_and_keeps_its_dates(api, module_pages):
+    api.queries.create({"name": "total", "sql": "SELECT count(*) AS runs FROM runs"})
+    app = module_pages.open("sql.sql", query="default/total")
+    wait_for(lambda: app.run().session_state[REQUEST].get("answer"))
+    submit_pin(app, "Totals", is_number=False)
+    (tile,) = api.report_definitions.read("default/totals")["queries"]
+    assert (tile["query"], tile["show"], tile["ignores_period"]) == ("total", "table", True)
 
 
 def test_a_tile_names_an_unknown_job_outside_the_filter(api):

@@ -4,6 +4,7 @@ export default function ({ data }) {
   window.chronosScripts = true
   skipIntermediateHistory()
   markWaiting()
+  keepTheme()
   const whenIdle = window.requestIdleCallback ?? setTimeout
   for (const script of data.preload) {
     whenIdle(() => import(new URL(script, location.origin)))
