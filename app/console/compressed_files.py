@@ -25,6 +25,7 @@ _HEADERS: Final = {
     # Streamlit's names have a hash of the content, and so has the query of `bundle_url`.
     "Cache-Control": "public, max-age=31536000, immutable",
 }
+_contents: Final[dict[Path, bytes]] = {}
 
 
 class CompressedFiles:
@@ -36,7 +37,7 @@ class CompressedFiles:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         file = _files().get(scope["path"]) if scope.get("method") == "GET" else None
         if file and "gzip" in Headers(scope=scope).get("accept-encoding", ""):
-            content = await anyio.to_thread.run_sync(_compressed, file)
+            content = _contents.get(file) or await anyio.to_thread.run_sync(_compress, file)
             response = Response(content, headers=_HEADERS, media_type=_MEDIA_TYPES[file.suffix])
             await response(scope, receive, send)
         else:
@@ -48,7 +49,7 @@ def compress_first_files() -> None:
     named = re.findall(r'"\.(/static/[^"]+)"', (_FRONTEND / "index.html").read_text("utf-8"))
     for url, file in _files().items():
         if url in named or file.parent == STATIC:
-            _compressed(file)
+            _compress(file)
 
 
 @cache
@@ -62,6 +63,6 @@ def _files() -> dict[str, Path]:
     }
 
 
-@cache
-def _compressed(file: Path) -> bytes:
-    return gzip.compress(file.read_bytes(), compresslevel=6, mtime=0)
+def _compress(file: Path) -> bytes:
+    _contents[file] = gzip.compress(file.read_bytes(), compresslevel=6, mtime=0)
+    return _contents[file]

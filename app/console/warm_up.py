@@ -21,6 +21,8 @@ from app.console.navigation import ConsolePage, find_pages
 from app.console.session import WHO, Console
 from app.console.widgets.time_range import TimeRange
 
+DELAY_S: Final = 1.5
+"""After the first page is sent, a browser on this machine needs the processors for this long."""
 ANALYZED_JOBS_MAX: Final = 500
 """With more jobs, the analyses cost too much to compute unrequested."""
 _WARMED: Final = "_has_warmed_node"
@@ -49,7 +51,9 @@ def warm_up_node(console: Console) -> None:
     st.session_state[_WARMED] = True
     if _warming.acquire(blocking=False):
         arguments = console.client, console.namespace, console.zone
-        threading.Thread(target=_warm_up, args=arguments, daemon=True).start()
+        timer = threading.Timer(DELAY_S, _warm_up, arguments)
+        timer.daemon = True
+        timer.start()
 
 
 def _warm_up(client: ApiClient, namespace: str, zone: str) -> None:

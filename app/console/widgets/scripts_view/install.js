@@ -5,8 +5,13 @@ export default function ({ data }) {
   skipIntermediateHistory()
   markWaiting()
   keepTheme()
-  const whenIdle = window.requestIdleCallback ?? setTimeout
-  for (const script of data.preload) {
-    whenIdle(() => import(new URL(script, location.origin)))
+  for (const href of data.preload) {
+    document.head.append(Object.assign(document.createElement("link"), { rel: "modulepreload", href }))
+    whenIdle(() => import(new URL(href, location.origin)))
   }
+}
+
+function whenIdle(callback) {
+  const schedule = window.requestIdleCallback ?? setTimeout
+  schedule(callback)
 }
