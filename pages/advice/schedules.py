@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import streamlit as st
 
+from app.console.background import in_background
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -57,24 +58,19 @@ def _all_jobs(console: Console) -> None:
         button_place = st.container(width="content")
         more_menu(menu, key="schedules")
     plan_place, list_place = st.container(), st.container(key="section_advice")
-    # A plan can take seconds, so the list comes first, unless it would take even longer.
-    with list_place:
-        if ranking := _ranking(console):
-            ranked_list(console, ranking)
+    request = partial(
+        console.client.list_recommendations, namespace=console.namespace or None, all_parts=True
+    )
+    pending = in_background(request)  # a first analysis can take far longer than the plan
     with plan_place:
         night_plan(console, button_place)
-    while not ranking:
-        with list_place:
-            if ranking := _ranking(console):
-                ranked_list(console, ranking)
-
-
-def _ranking(console: Console) -> types.RankedRecommendations | None:
-    """Return the recommendations, or None if the node's first analysis outlasts the request."""
-    with st.spinner("Analyzing the run history, which takes minutes with thousands of jobs"):
-        namespace = console.namespace or None
-        ranking = console.client.list_recommendations(namespace=namespace, all_parts=True)
-    return ranking if ranking["recommendations"] or not ranking["truncated"] else None
+    with list_place:
+        with st.spinner("Analyzing the run history, which takes minutes with thousands of jobs"):
+            ranking = pending.result()
+            while ranking["truncated"] and not ranking["recommendations"]:  # it is still running
+                st.empty()  # lets Streamlit stop this script if the user has left the page
+                ranking = request()
+        ranked_list(console, ranking)
 
 
 @st.dialog("Analyze one job")

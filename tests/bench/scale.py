@@ -102,7 +102,8 @@ def load_history(node: Node, jobs: list[dict[str, Any]]) -> dict[str, str]:
     node.stop()
     arguments = json.dumps([str(node.data_dir), jobs, ROWS, time.time_ns() // 1000]).encode()
     # The node's own checkout writes the history, because another may have a newer schema.
-    subprocess.run([sys.executable, "-c", _WRITE], input=arguments, cwd=node.source, check=True)
+    command, quiet = [sys.executable, "-c", _WRITE], subprocess.DEVNULL
+    subprocess.run(command, input=arguments, stdout=quiet, cwd=node.source, check=True)
     node.start()
     wait_for(node.healthy, 600)
     names = _names(node, str(jobs[0]["id"]))
