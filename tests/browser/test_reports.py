@@ -145,7 +145,7 @@ def test_costs_page_explains_an_increase_over_last_month(
     path = "/api/v1/cost/summary"
     wait_for(lambda: node.request("GET", path)["unpriced_executions"] >= 60, what="they are there")
 
-    page.goto(f"{console}/costs")
+    page.goto(f"{console}/reports?report=costs")
     page.get_by_role("link", name="Prices, budgets and savings").click()
     expect(page.get_by_text("No prices are set yet")).to_be_visible()
     page.get_by_role("button", name="Use these prices").click()

@@ -45,7 +45,7 @@ class TrendCache:
     ) -> list[Trend]:
         """Return the trends of anomalies in the order of their IDs. Missing ones are computed."""
         history, now_us = self._history, services.clock.now_us()
-        version = history.progress.last_indexes["findings"], history.exported_revision
+        version = history.progress.last_indexes.get("findings"), history.exported_revision
         trends = {
             anomaly_id: entry.trend
             for anomaly_id in ids

@@ -106,7 +106,7 @@ class ReportCache:
         history, upto = self._node.history, entry.generated.report.upto or 0
         history.catch_up()
         tables = [*_TABLES_WITHOUT_PERIOD, *(["incidents"] if _reads_incidents(definition) else [])]
-        if any(history.progress.last_indexes[table] > upto for table in tables):
+        if any(history.progress.last_indexes.get(table, 0) > upto for table in tables):
             return True
         return fetch_one(history, _LATE_RUN, [upto, entry.request[1].until_us]) is not None
 

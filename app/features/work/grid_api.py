@@ -14,6 +14,7 @@ from starlette.requests import Request
 
 from app.api.deps import confirm_read, services_of
 from app.api.envelope import ResponseModel, errors
+from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.queries import catch_up
@@ -79,7 +80,7 @@ class WorkGrid(ResponseModel):
     """Jobs whose chain has too much work between its repeats to find what is out of date."""
 
 
-@router.get("/work/grid", responses=errors(400))
+@router.get("/work/grid", responses=errors(400, 404))
 async def read_work_grid(
     request: Request,
     q: Annotated[
@@ -104,13 +105,14 @@ async def read_work_grid(
     if through and not 1972 <= through.year < 2400:
         raise invalid("through", "is out of range", "a date between 1972 and 2399")
     services = services_of(request)
+    job_ids = [await find_job_id(services, ref, namespace or None) for ref in job_id or ()]
     open_work = unfinished_work(services.view)  # before the history, so that no run is in neither
     await catch_up(services)
 
     def build() -> WorkGrid:
         visible = select_jobs(services, (), (), namespace)
         chains = _search(_chains([job for job in visible if _matches(job, tag or (), target)]), q)
-        chains = _chains_with(chains, job_id) if job_id else chains
+        chains = _chains_with(chains, job_ids) if job_ids else chains
         jobs = [job for chain in chains for job in chain][: None if unfinished else limit]
         last = through or _today(jobs, services.clock.now_us())
         dates = [last - timedelta(ago) for ago in reversed(range(days))]

@@ -42,7 +42,7 @@ PERMITTED = re.compile(
     r"|Clear|Clear selection|Refresh|Export|Back to list|Replay|Run simulation|Create key"
     r"|Copy as pandas|Explore|Timeline|Outstanding work|Show precision"
     r"|Analyze one job|Change the plan's options|Show scheduled reports|Refresh every minute"
-    r"|Permalink|New query|Run|Explain|Analyze"
+    r"|Show the runs|Show the detection method|Permalink|New query|Run|Explain|Analyze"
     r"|Show work by day|Explore the runs|Show the event log|\*\*.*|:\w+(-badge)?\[.*"
 )
 """The buttons that work for a viewer. The last two patterns open a query, and a run or step."""

@@ -69,7 +69,7 @@ def test_the_detector_chart_reaches_back_to_an_old_anomaly(node: Node, console: 
     wait_for(lambda: len(outages()) >= 3, what="outages")
     oldest = min(outages(), key=lambda anomaly: anomaly["first_at"])
     app = console.open("anomalies.anomalies", finding=oldest["id"], detector="failure_spike")
-    times = charts_of(app)[1].traces[0]["x"]
+    times = charts_of(app)[-1].traces[0]["x"]
     assert in_utc(times[0]) < in_utc(oldest["first_at"]) < in_utc(times[-1])
     hours = f"jobs/{oldest['job_id']}/anomalies?detector=lasting_change&until="
     assert get(node, hours + oldest["last_at"])["runs"][-1]["scheduled_time"] <= oldest["last_at"]
