@@ -97,6 +97,7 @@ class MemoryBudget:
         self.workers: dict[int, Callable[[], None]] = {}
         self.helpers: set[int] = set()
         self._measure = measure
+        self._size_at_fork = 0
         self._sizes: dict[int, int] = {}
         self._is_monitoring = False
         self._lock = threading.Lock()
@@ -129,6 +130,14 @@ class MemoryBudget:
         """Return how far one DuckDB database may grow. The machine's size does not lower that."""
         quarter_mb = (self.setting or self._container) // 4_000_000
         return min(wanted_mb, max(128, wanted_mb // 8, quarter_mb))
+
+    def snapshot_started(self) -> None:
+        """Note that a forked child shares this process's memory, which freeing does not return."""
+        self._size_at_fork = self._measure("self")
+
+    def snapshot_ended(self) -> None:
+        """Note that the child has exited."""
+        self._size_at_fork = 0
 
     def refusal(self, namespace: str, size: int) -> str:
         """Return why a namespace may not start work with `size` bytes of values, or ""."""
@@ -282,7 +291,8 @@ class MemoryBudget:
 
     def _available(self) -> float:
         """Return the bytes for transient work, beside the node's own process and a snapshot."""
-        return self.size * USABLE - self._measure("self") - sum(self.held().values())
+        own = max(self._measure("self"), self._size_at_fork)
+        return self.size * USABLE - own - sum(self.held().values())
 
     def _evict(self) -> float:
         """Kill workers until the rest fit: idle ones, then the largest of the largest team.

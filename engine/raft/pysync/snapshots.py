@@ -33,6 +33,7 @@ from typing import IO, Any, cast
 import msgspec
 from pysyncobj.config import SERIALIZER_STATE
 
+from engine.core.memory_budget import BUDGET
 from engine.raft.pysync import disk
 from engine.raft.pysync.library import Damaged, Entry, Fatal, SyncObj, log, now
 
@@ -161,6 +162,7 @@ class SnapshotStore:
         if pid == 0:
             self._run_child(lambda: _pieces_while_parent_lives(take(), parent), prev, last)
         self._child = pid
+        BUDGET.snapshot_started()
 
     def _run_child(self, take: Callable[[], Iterable[bytes]], prev: Entry, last: Entry) -> None:
         code = _FAILED
@@ -181,6 +183,7 @@ class SnapshotStore:
             if pid == 0:
                 return SERIALIZER_STATE.SERIALIZING, self._id
             self._child, self._outcome = 0, os.waitstatus_to_exitcode(status)
+            BUDGET.snapshot_ended()
         if self._outcome is None:
             shipping = self._outgoing and self.shipping()  # a new file would restart the transfer
             if shipping or now() < self._not_before:
@@ -287,6 +290,7 @@ class SnapshotStore:
         if self._child:
             os.waitpid(self._child, 0)
             self._child = 0
+            BUDGET.snapshot_ended()
         if self._temporary != self.path:
             self._temporary.unlink(missing_ok=True)
         self._forget_transmissions()

@@ -125,6 +125,19 @@ def test_a_lone_export_is_only_killed_when_the_node_is_nearly_full():
     assert killed == [1]
 
 
+def test_memory_that_is_freed_during_a_snapshot_is_not_available_until_it_ends():
+    processes, killed = {"self": 1600}, []
+    budget = budget_of(processes, a=300)
+    budget.snapshot_started()
+    processes |= {"self": 1000, 1: 300, 2: 300}
+    budget.workers = {1: partial(killed.append, 1)}
+    budget._evict()
+    budget.snapshot_ended()
+    budget.workers = {2: partial(killed.append, 2)}
+    budget._evict()
+    assert killed == [1]
+
+
 def test_nothing_is_measured_under_the_lock():
     locked = []
     budget = MemoryBudget(2048 * MIB, lambda _: locked.append(budget._lock.locked()) or 0)
