@@ -71,8 +71,10 @@ def _content_fields(part: Part) -> Part:
         return fields | {"file": file | {"job": job.strip(), "name": name.strip()}}
     if part.get("view") is None:
         fields["show"] = _choose("Display", QUERY_DISPLAYS, part.get("show", "all"))
-        is_limited = st.checkbox(LIMIT_TO_PERIOD, not part.get("ignores_period"))
-        return fields | {"ignores_period": not is_limited}
+        was_limited = not part.get("ignores_period")
+        if st.checkbox(LIMIT_TO_PERIOD, was_limited) != was_limited:  # older nodes lack the field
+            fields["ignores_period"] = was_limited
+        return fields
     shown = _choose("Display", VIEW_DISPLAYS, "number" if part.get("show") == "number" else "all")
     return fields | {"show": shown, "view": _view_fields(part["view"])}
 

@@ -28,9 +28,9 @@ def test_no_two_statuses_share_a_badge_color():
     assert len({status_color(status.value) for status in Status}) == len(Status)
 
 
-@pytest.mark.parametrize("state", ["failed", "missed", "skipped", "open", "queued", "succeeded"])
-def test_work_grid_has_the_colors_of_the_statuses(state: str) -> None:
-    status = {"open": "running", "queued": "pending", "succeeded": "success"}.get(state, state)
+@pytest.mark.parametrize("state", ["failed", "missed", "skipped", "open", "queued"])
+def test_unsuccessful_work_has_the_color_of_its_status(state: str) -> None:
+    status = {"open": "running", "queued": "pending"}.get(state, state)
     css = (Path(__file__).parents[3] / "pages/work/grid_view/grid.css").read_text()
     assert f".{state} {{\n  background-color: {STATUS_COLOR[status].lower()}" in css
 

@@ -101,6 +101,11 @@ def test_a_result_with_repeated_column_names_shows_all_columns(module_pages: Pag
     at = result_of(module_pages, "SELECT 'exe_1' AS id, 2 AS id, 3 AS id")
     table = table_of(at, "sql_table")
     assert [table[name] for name in ("id", "id_1", "id_2")] == [["exe_1"], ["2"], ["3"]]
+
+
+def test_only_a_result_of_several_rows_starts_with_a_chart(module_pages: Pages) -> None:
+    assert not figures(result_of(module_pages, "SELECT 'a' AS id, 2 AS id"))
+    at = result_of(module_pages, "SELECT 'a' || range AS id, 2 AS id FROM range(2)")
     assert figures(at)
     assert not figures(choose(at, {"Chart type": "none"}))
 
