@@ -1,4 +1,4 @@
-"""What the console has its node prepare before a page needs it."""
+"""Tests of the responses that a node prepares or caches before a page requests them."""
 
 from dataclasses import replace
 
