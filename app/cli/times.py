@@ -1,16 +1,49 @@
-"""Parses human-friendly times on the command line, in the machine's local time zone."""
+"""Reads and formats times on the command line, in the machine's time zone.
+
+Every parameter that takes a time is declared with one of the constants at the end, as in
+`typer.Option("--since", help="...", **PAST_TIME)`. All of them accept the same spellings.
+"""
 
 from __future__ import annotations
 
-from typing import Any, Final
+import re
+from collections.abc import Callable
+from datetime import datetime, tzinfo
+from typing import Any, Final, Literal
 
 import typer
 
 from engine.core.errors import InvalidDocument
 
+Direction = Literal["past", "start", "end"]
+"""A copy of the type in `engine.timing.moments`, which is slow to import."""
+_RFC_3339: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)")
+_TIME_IN_SENTENCE: Final = re.compile(rf"(?<![^\s(])(?<!@at ){_RFC_3339.pattern}(?![\w/])")
+_TIME_OF_DAY: Final = re.compile(r"\d\d?:\d\d(?::\d\d)?")
 
-def as_rfc3339(text: str, day_zone: str | None = None) -> str:
-    """Convert a human-friendly time to RFC 3339. An empty string stays empty.
+
+def format_time(moment: datetime, zone: tzinfo | None = None) -> str:
+    """Format a time for people, in the machine's zone by default. It is valid as input."""
+    local = moment.astimezone(zone)
+    name = local.tzname() or ""
+    return f"{local:%Y-%m-%d %H:%M:%S} {name if name.isalpha() else local.strftime('%z')}"
+
+
+def local_time(text: str) -> str:
+    """Format an RFC 3339 time for people. Any other text is returned as it is."""
+    try:
+        return format_time(datetime.fromisoformat(text)) if _RFC_3339.fullmatch(text) else text
+    except (ValueError, OverflowError):
+        return text
+
+
+def with_local_times(sentence: str) -> str:
+    """Format the times in a sentence that a node wrote. Do not use it for a job's own output."""
+    return _TIME_IN_SENTENCE.sub(lambda time: local_time(time[0]), sentence)
+
+
+def as_rfc3339(text: str, day_zone: str | None = None, direction: Direction = "past") -> str:
+    """Convert a time as users write it to RFC 3339. An empty string stays empty.
 
     A day without a time starts in `day_zone`, if that is given.
 
@@ -21,30 +54,77 @@ def as_rfc3339(text: str, day_zone: str | None = None) -> str:
         return ""
     # Slow to import, and most commands are given no time.
     from engine.core.clock import SystemClock, rfc3339
-    from engine.timing.moments import is_day, parse_moment
+    from engine.timing.moments import is_day, parse_time
     from engine.timing.zones import find_zone
 
     zone = find_zone(day_zone).name if day_zone and is_day(text) else None
-    return rfc3339(parse_moment(text, zone, SystemClock().now_us())) or ""
+    return rfc3339(parse_time(text, zone, SystemClock().now_us(), direction=direction)) or ""
 
 
-def parse_time_argument(text: str) -> str:
-    """Convert a command-line time argument to RFC 3339.
+def _as_typed(text: str) -> str:
+    as_rfc3339(text)
+    return text
 
-    Raises:
-        typer.BadParameter: the text is not a valid time.
-    """
+
+def _as_date(text: str) -> str:
+    time = as_rfc3339(text)
+    return time and datetime.fromisoformat(time).astimezone().date().isoformat()
+
+
+def _as_work_time(text: str) -> str:
+    """Leave a time to the node, which knows the job's zone, unless it names this machine's zone."""
+    from engine.timing.moments import zone_abbreviation
+
+    if not zone_abbreviation(text):
+        return _as_typed(text)
     try:
         return as_rfc3339(text)
-    except InvalidDocument as error:
-        problem = error.problems[0]
-        raise typer.BadParameter(f"{problem.reason}; write one {problem.hint}") from None
+    except InvalidDocument:  # it may be the abbreviation of the job's zone
+        return text
 
 
-TIME: Final[dict[str, Any]] = {"parser": parse_time_argument, "metavar": "TIME"}
-"""Keyword arguments that make a Typer option or argument parse a time.
+def _as_work_date(text: str) -> str:
+    from engine.timing.moments import is_relative
 
-For example: `typer.Option("--from", help="...", **TIME)`.
-"""
-TIME_AS_TYPED: Final = TIME | {"parser": lambda text: parse_time_argument(text) and text}
-"""Like `TIME`, but only validates the time, for a command that converts it itself."""
+    return _as_date(text) if is_relative(text) else _as_work_time(text)
+
+
+def _as_deadline(text: str) -> str:
+    return text if _TIME_OF_DAY.fullmatch(text) else as_rfc3339(text, direction="end")
+
+
+def _as_time_of_day(text: str) -> str:
+    if not text or _TIME_OF_DAY.fullmatch(text):
+        return text
+    return f"{datetime.fromisoformat(as_rfc3339(text, direction='end')).astimezone():%H:%M}"
+
+
+def _declaration(convert: Callable[[str], str], metavar: str = "TIME") -> dict[str, Any]:
+    def parse(text: str) -> str:
+        try:
+            return text and convert(text)
+        except InvalidDocument as error:
+            problem = error.problems[0]
+            raise typer.BadParameter(f"{problem.reason}; write one {problem.hint}") from None
+
+    return {"parser": parse, "metavar": metavar}
+
+
+PAST_TIME: Final = _declaration(as_rfc3339)
+"""`1d` is a day ago, and `Monday` the latest one. The command receives RFC 3339."""
+START_TIME: Final = _declaration(lambda text: as_rfc3339(text, direction="start"))
+"""`1d` is in a day, `Monday` is today or the next one, and `06:00` is today."""
+END_TIME: Final = _declaration(lambda text: as_rfc3339(text, direction="end"))
+"""`1d` is in a day, and `Monday` and `06:00` are the next ones."""
+TIME_AS_TYPED: Final = _declaration(_as_typed)
+"""Like `PAST_TIME`, for a command that calls `as_rfc3339` with a zone of its own."""
+WORK_TIME: Final = _declaration(_as_work_time)
+"""Like `PAST_TIME`, but the node reads it in each job's zone, and a date is that of the work."""
+WORK_DATE: Final = _declaration(_as_work_date, "DATE")
+"""Like `WORK_TIME`, but `1d` is the whole of yesterday."""
+DATE: Final = _declaration(_as_date, "DATE")
+"""The date of a `PAST_TIME`, as YYYY-MM-DD."""
+DEADLINE: Final = _declaration(_as_deadline)
+"""Like `END_TIME`, but the node reads a time of day in the job's zone."""
+TIME_OF_DAY: Final = _declaration(_as_time_of_day)
+"""The hour and minute of an `END_TIME`."""

@@ -7,25 +7,30 @@ which it was displayed.
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
-from typing import Final
+from typing import Final, Literal
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from engine.core.clock import from_datetime, to_datetime
+from engine.core.clock import SECOND_US, from_datetime, to_datetime
+from engine.core.durations import parse_duration
 from engine.core.english import SHORT_WEEKDAYS
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.timing.fields import MONTH_WORDS
 
+Direction = Literal["past", "start", "end"]
+"""What a time is for: looking back, or the start or the end of something that is planned."""
 HINT: Final = 'such as "02:00", "yesterday 02:00", "2026-12-18 02:00" or "2 h ago"'
 _NAMED: Final = {"yesterday": -1, "today": 0, "tomorrow": 1}
 _MONTHS: Final = "|".join(MONTH_WORDS)
 _UNITS: Final = {"s": 1, "m": 60, "h": 3_600, "d": 86_400, "w": 604_800}
-_RELATIVE: Final = re.compile(
-    r"(?P<ahead>in )?(?P<count>\d{1,6}) ?"
-    r"(?P<unit>s|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)(?P<past> ago)?",
+_LATEST_US: Final = from_datetime(datetime(9999, 1, 1, tzinfo=UTC))
+_AMOUNT: Final = re.compile(
+    r"(?P<count>\d{1,6}) ?(?P<unit>s|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)",
     re.IGNORECASE,
 )
+_RELATIVE: Final = re.compile(r"^(?P<ahead>in )?(?P<duration>.+?)(?P<past> ago)?$", re.IGNORECASE)
 _TIME_FIRST: Final = re.compile(rf"^(\d\d?:\d\d(?::\d\d)?) ({'|'.join(_NAMED)})\b", re.IGNORECASE)
 """Matches the console's "02:00 today", which is read as "today 02:00"."""
 _ABSOLUTE: Final = re.compile(
@@ -89,6 +94,63 @@ def parse_moment(
     raise InvalidDocument([Problem(field, reason, HINT)])
 
 
+def parse_time(
+    text: str,
+    zone: str | None,
+    now_us: Instant,
+    field: str = "time",
+    *,
+    direction: Direction = "past",
+) -> Instant:
+    """Parse a time whose purpose is known, so that a bare duration such as "1d" is one too.
+
+    For a start or an end, a duration counts from now on, and a weekday or a date without a year is
+    the next such day. A start may be earlier today, whereas an end is still to come.
+
+    >>> from engine.core.clock import rfc3339
+    >>> now = 1_795_617_000_000_000  # 2026-11-25T14:30:00Z
+    >>> [rfc3339(parse_time(text, "UTC", now, direction="end")) for text in ("1d", "06:00")]
+    ['2026-11-26T14:30:00Z', '2026-11-26T06:00:00Z']
+
+    Raises:
+        InvalidDocument: the text is not a valid time.
+    """
+    text = " ".join(text.split())
+    if (duration_us := _duration_us(text)) is not None:
+        at_us = now_us - duration_us if direction == "past" else now_us + duration_us
+        return min(max(at_us, 0), _LATEST_US)
+    latest_us = parse_moment(text, zone, now_us, field)
+    if direction == "past":
+        return latest_us
+    earliest_us = parse_moment("today", zone, now_us) if direction == "start" else now_us
+    if latest_us >= earliest_us:
+        return latest_us
+    is_time_of_day = (match := _ABSOLUTE.fullmatch(text)) and match.start("hour") == 0
+    upcoming = f"tomorrow {text}" if is_time_of_day else text
+    return parse_moment(upcoming, zone, now_us, field, looks_ahead=True)
+
+
+def is_relative(text: str) -> bool:
+    """Return whether a text counts from now, as "1d" and "2 h ago" do."""
+    text = " ".join(text.split())
+    return _duration_us(_RELATIVE.sub(r"\g<duration>", text)) is not None
+
+
+def zone_abbreviation(text: str) -> str:
+    """Return the abbreviation with which a time ends, such as CET, or ""."""
+    match = _ABSOLUTE.fullmatch(" ".join(text.split()))
+    return match["zone"] if match and match["hour"] and (match["zone"] or "").isalpha() else ""
+
+
+def _duration_us(text: str) -> int | None:
+    """Parse a duration such as "1h30m" or "2 weeks", or return None."""
+    if match := _AMOUNT.fullmatch(text):
+        return int(match["count"]) * _UNITS[match["unit"][0].lower()] * SECOND_US
+    with suppress(InvalidDocument):
+        return parse_duration(text)
+    return None
+
+
 def is_day(text: str) -> bool:
     """Return whether a text names a day, without a time or a time zone.
 
@@ -120,7 +182,9 @@ def _parse_relative(text: str, now_us: Instant) -> datetime | None:
     match = _RELATIVE.fullmatch(text)
     if match is None or bool(match["ahead"]) == bool(match["past"]):
         return None
-    span = timedelta(seconds=int(match["count"]) * _UNITS[match["unit"][0].lower()])
+    if (duration_us := _duration_us(match["duration"])) is None:
+        return None
+    span = timedelta(microseconds=duration_us)
     return now + span if match["ahead"] else now - span
 
 

@@ -10,8 +10,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.output import write
 from app.cli.resources import delete_all
 from app.cli.session import connected, print_notice
-from engine.core.clock import SystemClock, rfc3339
-from engine.core.durations import parse_duration
+from app.cli.times import END_TIME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -47,7 +46,7 @@ def create(
     ] = None,
     expires: Annotated[
         str,
-        typer.Option(help="When the key expires: a duration such as 90d, or an RFC 3339 time."),
+        typer.Option(help="When the key expires: a time, or a duration such as 90d.", **END_TIME),
     ] = "",
     owner: Annotated[
         str,
@@ -60,7 +59,7 @@ def create(
     """Create an API key and print its secret. The secret cannot be shown again."""
     document: types.KeyRequest = {"name": name, "roles": role or [], "namespaces": namespace or []}
     if expires:
-        document["expires_at"] = _expiry_time(expires)
+        document["expires_at"] = expires
     if owner:
         document["owner"] = owner
     if description:
@@ -95,9 +94,3 @@ def _print(key: types.KeySecret, outcome: str) -> None:
     """Print a key's secret alone on standard output, so that scripts can capture it."""
     write(key["secret"])
     print_notice(f"{key['name']} {outcome}. Save the printed secret: it cannot be shown again")
-
-
-def _expiry_time(text: str) -> str:
-    if "T" in text:
-        return text
-    return rfc3339(SystemClock().now_us() + parse_duration(text, "expires")) or ""

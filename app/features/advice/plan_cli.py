@@ -11,6 +11,7 @@ from app.cli.conventions import JOB
 from app.cli.options import JobsInNamespace, Yes
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import confirm, connected, print_notice
+from app.cli.times import TIME_OF_DAY
 from app.features.advice.plan_calls import (
     DEPENDENCY_EFFECT,
     add_dependencies,
@@ -41,7 +42,7 @@ def plan(
         str, typer.Option(help="When jobs may start, as in 01:00-05:00. Defaults to their windows.")
     ] = "",
     finish_by: Annotated[
-        str, typer.Option(metavar="TIME", help="When jobs must have ended, as in 06:00.")
+        str, typer.Option(help="When jobs must have ended, as in 06:00.", **TIME_OF_DAY)
     ] = "",
     pin: Annotated[
         list[str] | None,

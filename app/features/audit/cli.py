@@ -13,6 +13,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
+from app.cli.times import PAST_TIME
 from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.audit.client import export_lines
@@ -49,8 +50,8 @@ Refused = Annotated[
     bool | None,
     typer.Option("--refused/--done", help="Only refused requests, or only successful ones."),
 ]
-Since = Annotated[str, typer.Option("--since", help="Start of the period (RFC 3339).")]
-Until = Annotated[str, typer.Option("--until", help="End of the period (RFC 3339).")]
+Since = Annotated[str, typer.Option("--since", help="Start of the period.", **PAST_TIME)]
+Until = Annotated[str, typer.Option("--until", help="End of the period.", **PAST_TIME)]
 Words = Annotated[str, typer.Option("-q", help="Only records that contain these words.")]
 
 

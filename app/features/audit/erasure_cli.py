@@ -11,7 +11,7 @@ import typer
 from app.cli.files import prompt_secret
 from app.cli.output import rows, write
 from app.cli.session import connected, refuse
-from app.cli.times import as_rfc3339
+from app.cli.times import PAST_TIME
 from engine.core.english import counted
 from engine.proof.record import count_records
 
@@ -33,8 +33,12 @@ Namespaces = Annotated[
         help="The namespace of --job. Alone, it chooses all runs in a namespace, or pattern.",
     ),
 ]
-Since = Annotated[str, typer.Option("--since", help="Only runs that started from this time on.")]
-Until = Annotated[str, typer.Option("--until", help="Only runs that started before this time.")]
+Since = Annotated[
+    str, typer.Option("--since", help="Only runs that started from this time on.", **PAST_TIME)
+]
+Until = Annotated[
+    str, typer.Option("--until", help="Only runs that started before this time.", **PAST_TIME)
+]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Only show what would change.")]
 
 
@@ -60,7 +64,7 @@ def erase(
     if run or job or namespace or since or until:  # an earlier release rejects these fields
         request["runs"] = run or []
         request["jobs"], request["namespaces"] = _jobs_and_namespaces(run, job, namespace)
-        request["since"], request["until"] = as_rfc3339(since), as_rfc3339(until)
+        request["since"], request["until"] = since, until
     if dry_run:
         request["dry_run"] = True
     elif not yes:
@@ -112,8 +116,8 @@ def redact(
         "runs": run or [],
         "jobs": jobs,
         "namespaces": namespaces,
-        "since": as_rfc3339(since),
-        "until": as_rfc3339(until),
+        "since": since,
+        "until": until,
         "dry_run": dry_run,
         "text": text,
     }

@@ -10,7 +10,7 @@ from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
-from app.cli.times import TIME
+from app.cli.times import PAST_TIME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -33,9 +33,11 @@ Identity = Annotated[str, typer.Argument(metavar="BACKFILL", help="ID of the bac
 def start(
     context: typer.Context,
     ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
-    since: Annotated[str, typer.Option("--from", help="Start of the period to backfill.", **TIME)],
+    since: Annotated[
+        str, typer.Option("--from", help="Start of the period to backfill.", **PAST_TIME)
+    ],
     until: Annotated[
-        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **TIME)
+        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **PAST_TIME)
     ] = "",
     which: Annotated[str, typer.Option(help=WHICH)] = "undone",
     parallel: Annotated[int, typer.Option(help="Number of runs to execute at the same time.")] = 1,
@@ -102,7 +104,7 @@ def cancel(context: typer.Context, identity: Identity, output: OutputOption = Ou
 def missed(
     listing: Listing,
     since: Annotated[
-        str, typer.Option(help="Start of the period. Defaults to one week ago.", **TIME)
+        str, typer.Option(help="Start of the period. Defaults to one week ago.", **PAST_TIME)
     ] = "",
     job: Annotated[str, typer.Option(metavar=JOB, help="Only missed fire times of this job.")] = "",
 ) -> None:

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import os
+from datetime import datetime
 from pathlib import Path
 from typing import Annotated, Final
 
 import typer
 
 from app.cli.serve import ConfigFile, DataDir, configured_data_dir, report_errors
+from app.cli.times import PAST_TIME, format_time
 from app.features.backups.messages import StorageLocation
 from app.node.datadir import KEYS, back_up, replacing_data_dir
 from app.node.datadir import restore as restore_archive
-from engine.core.clock import SystemClock, rfc3339
+from engine.core.clock import from_datetime, to_datetime
 from engine.core.errors import ChronosError
 from engine.core.version import VERSION
 from engine.raft.membership import read_membership
-from engine.timing.moments import parse_moment
 
 BUCKET: Final = "s3://"
 
@@ -58,6 +59,7 @@ def restore(
         typer.Option(
             "--at",
             help="Point in time to restore, such as 2026-12-24T06:00Z. Defaults to the latest.",
+            **PAST_TIME,
         ),
     ] = "",
     replace: Annotated[
@@ -138,8 +140,7 @@ def _restore_online_backup(
     from app.features.backups.restore import restore  # imports Raft and DuckDB
     from app.features.backups.storage import Storage
 
-    now_us = SystemClock().now_us()
-    until_us = parse_moment(time_text, None, now_us) if time_text else None
+    until_us = from_datetime(datetime.fromisoformat(time_text)) if time_text else None
     with replacing_data_dir(folder, replace=replace) as fresh:
         if source.startswith(BUCKET):
             # Credentials come from the standard AWS environment variables and files.
@@ -161,4 +162,4 @@ def _restore_online_backup(
         )
         if take_over:
             storage.set_owner(Owner(read_membership(fresh / "raft").membership.cluster_id))
-    return f"{folder} was restored to {rfc3339(restored.at_us)}"
+    return f"{folder} was restored to {format_time(to_datetime(restored.at_us))}"

@@ -12,7 +12,7 @@ from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
-from app.cli.times import TIME
+from app.cli.times import PAST_TIME
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -42,9 +42,11 @@ JobOption = Annotated[
 ]
 Since = Annotated[
     str,
-    typer.Option(help="Only runs that ended after this time. Defaults to one week ago.", **TIME),
+    typer.Option(
+        help="Only runs that ended after this time. Defaults to one week ago.", **PAST_TIME
+    ),
 ]
-Until = Annotated[str, typer.Option(help="Only runs that ended before this time.", **TIME)]
+Until = Annotated[str, typer.Option(help="Only runs that ended before this time.", **PAST_TIME)]
 Recovered = Annotated[
     bool | None,
     typer.Option(

@@ -22,7 +22,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.options import RunArgument, RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
 from app.cli.session import connected, for_each
-from app.cli.times import TIME
+from app.cli.times import PAST_TIME
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.code_words import code_words
 from app.client.run_summary import (
@@ -66,11 +66,12 @@ def list_executions(
     ] = None,
     namespace: RunsInNamespace = None,
     since: Annotated[
-        str | None, typer.Option(help="Only runs that ended or were due after this time.", **TIME)
+        str | None,
+        typer.Option(help="Only runs that ended or were due after this time.", **PAST_TIME),
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option(help="Only runs that ended or were due before this time.", **TIME),
+        typer.Option(help="Only runs that ended or were due before this time.", **PAST_TIME),
     ] = None,
 ) -> None:
     """List runs, newest first."""

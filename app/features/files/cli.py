@@ -12,6 +12,7 @@ import typer
 from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected, print_notice, refuse
+from app.cli.times import DATE
 from app.client.code_words import code_change_lines, code_words
 from app.sdk.chronos_client.values import job_ref
 from engine.core.english import counted, file_size
@@ -33,7 +34,7 @@ def files(
         Path | None, typer.Option(help="Save the file, or all files, in this folder.")
     ] = None,
     date: Annotated[
-        str, typer.Option(help="Take the job's current result for this date, as YYYY-MM-DD.")
+        str, typer.Option(help="Take the job's current result for this date.", **DATE)
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

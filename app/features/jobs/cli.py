@@ -24,7 +24,7 @@ from app.cli.options import (
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.parameter_marks import names_job
 from app.cli.session import REFUSED, connected, for_each, print_notice
-from app.cli.times import TIME
+from app.cli.times import END_TIME, START_TIME, WORK_DATE
 from app.client.job_targets import host_of
 from engine.core.english import SHORT_WEEKDAYS
 
@@ -297,7 +297,10 @@ def trigger(
         ),
     ] = None,
     date: Annotated[
-        str, typer.Option(help="Run this day's work, with the upstream results of that day.")
+        str,
+        typer.Option(
+            help="Run this day's work, with the upstream results of that day.", **WORK_DATE
+        ),
     ] = "",
     version: Annotated[
         int, typer.Option(help="The job version to run, if the job has a canary in progress.")
@@ -378,10 +381,10 @@ def explain(
         ),
     ] = "debian",
     starts_at: Annotated[
-        str, typer.Option(help="The schedule does not fire before this time.", **TIME)
+        str, typer.Option(help="The schedule does not fire before this time.", **START_TIME)
     ] = "",
     ends_at: Annotated[
-        str, typer.Option(help="The schedule does not fire at or after this time.", **TIME)
+        str, typer.Option(help="The schedule does not fire at or after this time.", **END_TIME)
     ] = "",
     calendar: Annotated[
         str, typer.Option(help="Business calendar that the schedule follows.")

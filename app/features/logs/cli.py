@@ -12,7 +12,7 @@ import typer
 
 from app.cli.parameter_marks import names_job
 from app.cli.session import REFUSED, connected, print_notice, refuse
-from app.cli.times import TIME
+from app.cli.times import PAST_TIME
 from app.features.logs.workflow_steps import WorkflowSteps
 from app.sdk.chronos_client.errors import Forbidden, NotFound
 from app.sdk.chronos_client.values import job_ref
@@ -60,10 +60,12 @@ def logs(
         bool, typer.Option("--timestamps", "-t", help="Show each line's time and stream.")
     ] = False,
     since: Annotated[
-        str | None, typer.Option(help="With --grep, search the job's runs since this time.", **TIME)
+        str | None,
+        typer.Option(help="With --grep, search the job's runs since this time.", **PAST_TIME),
     ] = None,
     until: Annotated[
-        str | None, typer.Option(help="With --grep, search the job's runs up to this time.", **TIME)
+        str | None,
+        typer.Option(help="With --grep, search the job's runs up to this time.", **PAST_TIME),
     ] = None,
 ) -> None:
     """Print the whole log of a run's command, or the response of its target.

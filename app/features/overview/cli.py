@@ -9,7 +9,7 @@ import typer
 from app.cli.options import RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
-from app.cli.times import TIME
+from app.cli.times import PAST_TIME
 
 LANES: Final = ("lane", "runs", "failed", "open", "planned", "next")
 DAYS: Final = ("date", "runs", "failed", "skipped", "duration_p95_ms", "lateness_p95_ms")
@@ -19,12 +19,14 @@ def timeline(
     context: typer.Context,
     since: Annotated[
         str | None,
-        typer.Option(help="Start of the time window. Defaults to one hour before its end.", **TIME),
+        typer.Option(
+            help="Start of the time window. Defaults to one hour before its end.", **PAST_TIME
+        ),
     ] = None,
     until: Annotated[
         str | None,
         typer.Option(
-            help="End of the time window. Defaults to now, and can be in the future.", **TIME
+            help="End of the time window. Defaults to now, and can be in the future.", **PAST_TIME
         ),
     ] = None,
     by: Annotated[

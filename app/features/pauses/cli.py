@@ -11,7 +11,7 @@ from app.cli.conventions import qualified
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected, refuse
-from app.cli.times import TIME
+from app.cli.times import END_TIME, PAST_TIME, START_TIME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -32,9 +32,9 @@ def pause(
             "--for", help="Duration of the pause, such as 2h. By default, it lasts until resumed."
         ),
     ] = "",
-    until: Annotated[str, typer.Option(help="When the pause ends.", **TIME)] = "",
+    until: Annotated[str, typer.Option(help="When the pause ends.", **END_TIME)] = "",
     start: Annotated[
-        str, typer.Option("--from", help="When the pause starts. Defaults to now.", **TIME)
+        str, typer.Option("--from", help="When the pause starts. Defaults to now.", **START_TIME)
     ] = "",
     note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
     namespace: Annotated[
@@ -90,7 +90,9 @@ def why(
     ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
     at: Annotated[
         str,
-        typer.Argument(help="The time to explain. Defaults to the job's latest fire time.", **TIME),
+        typer.Argument(
+            help="The time to explain. Defaults to the job's latest fire time.", **PAST_TIME
+        ),
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

@@ -13,6 +13,7 @@ from app.cli.code import pack_locally
 from app.cli.documents import read_files
 from app.cli.run_inputs import inputs_of
 from app.cli.session import WRONG_USAGE, print_notice, refuse
+from app.cli.times import DATE
 from app.client.code_packing import commands_in
 from app.features.pipelines.local_secrets import supplied_secrets
 from app.features.pipelines.options import Results, Secrets
@@ -27,7 +28,7 @@ from engine.model.jobs.declared_inputs import declarations_in
 def try_file(
     file: Annotated[Path, typer.Argument(help="A pipeline's Python file, or job documents.")],
     day: Annotated[
-        str, typer.Option("--date", help="The date to run, as YYYY-MM-DD. By default, the latest.")
+        str, typer.Option("--date", help="The date to run. By default, the latest.", **DATE)
     ] = "",
     assignments: Annotated[
         list[str] | None, typer.Option("--input", metavar="NAME=VALUE", help="Set an input.")
@@ -39,10 +40,7 @@ def try_file(
 
     The commands really run, as you, and without their sandbox, timeout or retries.
     """
-    try:
-        chosen_day = date.fromisoformat(day) if day else None
-    except ValueError:
-        raise typer.BadParameter("write it as YYYY-MM-DD", param_hint="--date") from None
+    chosen_day = date.fromisoformat(day) if day else None
     try:
         if not (jobs := [*trial_jobs(read_files([file])).values()]):
             refuse(f"{file} has no job", WRONG_USAGE)

@@ -10,7 +10,7 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
-from app.cli.times import TIME
+from app.cli.times import PAST_TIME
 
 app = commands_of(
     "subscription",
@@ -65,7 +65,7 @@ def resend(
                 "Redeliver all events since this time. By default, only undeliverable events are "
                 "sent."
             ),
-            **TIME,
+            **PAST_TIME,
         ),
     ] = "",
     new_keys: Annotated[

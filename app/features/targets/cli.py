@@ -9,7 +9,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, fields, show, write
 from app.cli.session import connected
-from app.cli.times import TIME
+from app.cli.times import END_TIME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -32,7 +32,7 @@ Length = Annotated[
         help="How long the circuit breaker stays in this state, such as 2h. Defaults to 1h.",
     ),
 ]
-Until = Annotated[str, typer.Option(help="When the manual override ends.", **TIME)]
+Until = Annotated[str, typer.Option(help="When the manual override ends.", **END_TIME)]
 Reason = Annotated[
     str, typer.Option(help="Reason for the change, shown to everyone whose runs are waiting.")
 ]

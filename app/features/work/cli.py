@@ -13,6 +13,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, show
 from app.cli.repairs import follow_repair, run_repair, summary, work_table
 from app.cli.session import connected
+from app.cli.times import WORK_DATE, WORK_TIME
 from engine.core.english import abridged_list
 
 if TYPE_CHECKING:
@@ -29,9 +30,12 @@ Jobs = Annotated[
 Tags = Annotated[list[str] | None, typer.Option("--tag", help="Also the jobs with this tag.")]
 Namespace = Annotated[str, typer.Option("--namespace", "-n", help="Namespace of the jobs.")]
 Since = Annotated[
-    str, typer.Option(help="A duration before now, a time, or the date of the first work.")
+    str,
+    typer.Option(help="A duration before now, a time, or the date of the first work.", **WORK_TIME),
 ]
-Until = Annotated[str, typer.Option(help="End of the period (exclusive). Defaults to now.")]
+Until = Annotated[
+    str, typer.Option(help="End of the period (exclusive). Defaults to now.", **WORK_TIME)
+]
 Identity = Annotated[str, typer.Argument(metavar="REPAIR", help="ID of the repair.")]
 
 
@@ -43,7 +47,7 @@ def repair(
     since: Since = DEFAULT_PERIOD,
     until: Until = "",
     dates: Annotated[
-        list[str] | None, typer.Option("--date", help="Only the work with this date.")
+        list[str] | None, typer.Option("--date", help="Only the work with this date.", **WORK_DATE)
     ] = None,
     incidents: Annotated[
         list[str] | None,

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
 from datetime import date
 
 from app.api.job_lookup import find_job
 from app.api.problems import invalid, not_found
 from app.features.work.schemas import RepairRequest, WorkSelection
 from app.node.services import Services
-from engine.core.durations import parse_duration
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import Problem
 from engine.core.ids import Instant, JobId
 from engine.core.ranges import merge_spans
 from engine.model.jobs.dependencies import sort_by_dependencies
@@ -20,7 +18,7 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
-from engine.timing.moments import parse_moment
+from engine.timing.moments import is_relative, parse_moment, parse_time
 from engine.timing.moves import day_start
 from engine.timing.periods import Dates
 from engine.timing.schedule import Span
@@ -80,8 +78,8 @@ def incident_periods(view: View, identities: Iterable[str], now_us: Instant) -> 
 
 
 def _instant(text: str, dates: Dates, now_us: Instant, field: str) -> Instant:
-    with suppress(InvalidDocument):
-        return max(0, now_us - parse_duration(text))
+    if is_relative(text):
+        return max(0, parse_time(text, dates.timezone, now_us, field))
     if day := _date_in(text, dates.timezone, now_us, field):
         return max(0, dates.first_time_with(day) if field == "since" else dates.first_time_of(day))
     return max(0, parse_moment(text, dates.timezone, now_us, field))

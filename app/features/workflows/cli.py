@@ -16,7 +16,7 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.parameter_marks import names_resource
 from app.cli.run_inputs import inputs_of
 from app.cli.session import connected
-from app.cli.times import TIME
+from app.cli.times import DEADLINE, START_TIME
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.actors import done_by
 from app.client.errors import Unreachable
@@ -90,15 +90,15 @@ def plan(
     ] = None,
     begins: Annotated[
         str,
-        typer.Option(help="Start of the run. Defaults to the next fire time, or now.", **TIME),
+        typer.Option(
+            help="Start of the run. Defaults to the next fire time, or now.", **START_TIME
+        ),
     ] = "",
     by: Annotated[
         str,
         typer.Option(
-            metavar="TIME",
-            help=(
-                "Deadline: a time such as 06:00 in the workflow's time zone, or an RFC 3339 time."
-            ),
+            help="The deadline. A time of day, such as 06:00, is in the workflow's time zone.",
+            **DEADLINE,
         ),
     ] = "",
     output: OutputOption = Output.TABLE,

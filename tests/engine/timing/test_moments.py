@@ -12,7 +12,7 @@ from analytics.charts.clock import format_in_zone
 from app.console.widgets.format import ago, clock
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.errors import InvalidDocument
-from engine.timing.moments import parse_moment
+from engine.timing.moments import parse_moment, parse_time
 
 NOW = from_datetime(datetime(2026, 11, 25, 14, 30, tzinfo=UTC))  # a Wednesday
 BERLIN = "Europe/Berlin"
@@ -77,3 +77,24 @@ def test_formatted_time_can_be_parsed_back(second: int, zone: str) -> None:
     )
     away = ago(timestamp, to_datetime(NOW))
     assert ago(rfc3339(parse_moment(away, zone, NOW)), to_datetime(NOW)) == away
+
+
+@pytest.mark.parametrize(
+    ("text", "past", "start", "end"),
+    [
+        ("1d", "01-03T12:00", "01-05T12:00", "01-05T12:00"),
+        ("1h30m", "01-04T10:30", "01-04T13:30", "01-04T13:30"),
+        ("2 days", "01-02T12:00", "01-06T12:00", "01-06T12:00"),
+        ("1h30m ago", "01-04T10:30", "01-04T10:30", "01-04T10:30"),
+        ("06:00", "01-04T06:00", "01-04T06:00", "01-05T06:00"),
+        ("Monday", "01-04T00:00", "01-04T00:00", "01-11T00:00"),
+        ("Monday 18:00", "01-04T18:00", "01-04T18:00", "01-04T18:00"),
+        ("Saturday", "01-02T00:00", "01-09T00:00", "01-09T00:00"),
+        ("yesterday", "01-03T00:00", "01-03T00:00", "01-03T00:00"),
+    ],
+)
+def test_a_time_is_read_in_the_direction_of_its_purpose(text, past, start, end):
+    monday_noon = 1_799_064_000_000_000
+    for direction, expected in (("past", past), ("start", start), ("end", end)):
+        at_us = parse_time(text, "UTC", monday_noon, direction=direction)
+        assert rfc3339(at_us) == f"2027-{expected}:00Z", direction
