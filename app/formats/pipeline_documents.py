@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 from app.formats.pipeline_source import PipelineSource, StepSource, find_pipelines, refuse
-from app.formats.schedule_grammar.fields import timing_fields
 from app.sdk.chronos_client.pipeline import CommandOptions, PipelineOptions, StepOptions
 from app.sdk.chronos_client.step_runner import ENTRY_VARIABLE, INPUTS_VARIABLE, RUN_PARAMETERS
 from engine.core.errors import InvalidDocument
 from engine.model.validation.reader import one_of
+from engine.timing.schedule_words import read_schedule
 
 DESCRIPTION_CHARS_MAX: Final = 2_000
 _COMMAND_OPTIONS: Final = CommandOptions.__optional_keys__
@@ -91,7 +91,7 @@ class _Compiler:
         if not (schedule := self._options.get("schedule")):
             return {"follows_upstream": True} if self._is_follower else {}
         try:
-            return timing_fields(schedule, self._options.get("timezone", ""))
+            return read_schedule(schedule, self._options.get("timezone", "")).fields
         except InvalidDocument as error:
             self._refuse(self._pipeline, str(error.problems[0]))
 

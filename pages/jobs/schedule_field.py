@@ -7,7 +7,6 @@ from typing import Any, Final
 
 import streamlit as st
 
-from app.client.schedule_words import EXPRESSION, on_24_hour_clock
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -17,6 +16,7 @@ from app.formats.document import write_yaml
 from app.sdk.chronos_client.course import data_of
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_timing
+from engine.timing.schedule_words import EXPRESSION, on_24_hour_clock
 from pages.jobs.job_timing import TIMING
 from pages.jobs.periods import after_upstream
 from pages.jobs.plans import confirm_plan

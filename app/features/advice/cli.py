@@ -13,6 +13,7 @@ from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.options import JobArgument, JobsInNamespace
 from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.schedules import SCHEDULE, schedule_of_job
 from app.cli.session import connected, print_notice
 from app.client.recommendations import group_equal
 
@@ -156,7 +157,7 @@ def trial(
     context: typer.Context,
     job: JobArgument,
     schedule: Annotated[
-        str, typer.Option(help="The schedule to try. By default, the recommended one.")
+        str, typer.Option(help="The schedule to try. By default, the recommended one.", **SCHEDULE)
     ] = "",
     hours: Annotated[
         str, typer.Option(help="The hours in which the moved runs may start, such as 01:00-06:00.")
@@ -166,6 +167,8 @@ def trial(
 ) -> None:
     """Try another time for half of a job's runs, then keep it if it is better or undo it."""
     with connected(context) as client:
+        if schedule:
+            schedule = schedule_of_job(schedule, client.jobs.read(job))
         changed = client.jobs.start_trial(job, {"schedule": schedule, "hours": hours, "runs": runs})
     follow = f"follow it with: chronosctl job canary get {job}"
     show(changed, output, [f"half of the runs now try {changed['schedule']}", follow])

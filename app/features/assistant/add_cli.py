@@ -19,12 +19,12 @@ from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, show
 from app.cli.parameter_marks import names_resource
 from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning, refuse
-from app.client.schedule_words import EXPRESSION, on_24_hour_clock
 from app.config.environment import timezone_variable
 from app.config.machine import machine_timezone
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.phrases import parse_schedule_phrase
 from engine.core.clock import SystemClock
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
+from engine.timing.schedule_words import EXPRESSION, on_24_hour_clock
 
 
 def add(

@@ -8,11 +8,11 @@ from dataclasses import replace
 from typing import Final
 
 from app.features.assistant.cron_fields import Expressions
-from app.formats.schedule_grammar.clauses import Clause
-from app.formats.schedule_grammar.clocks import DAY_MINUTES
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.patterns import MONTH
-from app.formats.schedule_grammar.terms import Interval, MonthDays, Term, Time
+from engine.timing.schedule_grammar.clauses import Clause
+from engine.timing.schedule_grammar.clocks import DAY_MINUTES
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.patterns import MONTH
+from engine.timing.schedule_grammar.terms import Interval, MonthDays, Term, Time
 
 SAME_DAY: Final = "on the same day"
 """The reply with which the user accepts that a run moves to the other end of its day."""

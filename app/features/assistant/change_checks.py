@@ -14,11 +14,11 @@ from typing import Final, NamedTuple
 
 from app.features.assistant.change_terms import DAYS, TIMES, Mention
 from app.features.assistant.cron_fields import Expressions
-from app.formats.schedule_grammar.clauses import does_not_fit
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.terms import BusinessHours, Excluded, Weekdays
 from engine.timing.fields import Fields, values_of
 from engine.timing.months import KINDS
+from engine.timing.schedule_grammar.clauses import does_not_fit
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.terms import BusinessHours, Excluded, Weekdays
 
 REPLACE_TIMES: Final = "instead of the current times"
 """The reply with which the user accepts that the job loses runs."""

@@ -6,8 +6,8 @@ import re
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from app.formats.schedule_grammar import terms
-from app.formats.schedule_grammar.clauses import does_not_fit
+from engine.timing.schedule_grammar import terms
+from engine.timing.schedule_grammar.clauses import does_not_fit
 
 TIMES: Final = frozenset(terms.CLOCK_UNITS)
 DAYS: Final = frozenset({"day", "weekday"})

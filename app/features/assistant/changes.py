@@ -16,10 +16,6 @@ from app.features.assistant.sentences import (
     with_calendar_rules,
     with_checked_choices,
 )
-from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
-from app.formats.schedule_grammar.scanner import scan
-from app.formats.schedule_grammar.tasks import TARGET
-from app.formats.schedule_grammar.terms import And, Comma, EndDate, StartDate, Word
 from app.writes.job_refs import similar_jobs
 from engine.core import limits
 from engine.core.clock import DAY_US
@@ -28,6 +24,10 @@ from engine.model.jobs.job import Job
 from engine.state.view import View
 from engine.timing.closures import ClosedRule
 from engine.timing.dialects import Dialect
+from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
+from engine.timing.schedule_grammar.scanner import scan
+from engine.timing.schedule_grammar.tasks import TARGET
+from engine.timing.schedule_grammar.terms import And, Comma, EndDate, StartDate, Word
 
 _JOB: Final = r"(?:the )?(?:job )?(?P<job>(?:[A-Za-z0-9][\w.-]*/)?[A-Za-z0-9][\w.-]*)"
 _FIELD: Final = r"(?P<field>timeout|time ?zone|schedule)"

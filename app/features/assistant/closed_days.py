@@ -7,10 +7,10 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from app.features.assistant.cron_fields import split_schedule
-from app.formats.schedule_grammar.parsing import UnclearPhrase
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
 from engine.timing.parse import Timing, schedule_of
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
 from engine.timing.zones import find_zone
 
 _BUSINESS_DAY_RULES: Final = {"1W": "next", "LW": "previous"}

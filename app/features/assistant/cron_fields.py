@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from app.formats.schedule_grammar.parsing import UnclearPhrase
 from engine.timing.dialects import GRAMMARS, Dialect, canonical, fields_of
 from engine.timing.fields import FIELDS, WEEKDAY_WORDS, Fields, parse_fields
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
 from engine.timing.union import SEPARATOR, expressions_of
 
 _WEEKDAY_NUMBER: Final = re.compile(r"(?<![#/])\d")

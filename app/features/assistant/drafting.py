@@ -32,7 +32,6 @@ from app.features.assistant.sentences import Draft, draft_from_sentence, missing
 from app.features.assistant.settings import AssistantSettings
 from app.features.jobs.job_plans import FIRES, plan_of
 from app.features.jobs.schemas import Preview
-from app.formats.schedule_grammar.parsing import UnclearPhrase
 from app.node.services import Services
 from engine.core import limits
 from engine.core.clock import rfc3339
@@ -42,6 +41,7 @@ from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Document, J
 from engine.timing.dialects import Dialect
 from engine.timing.explain import explain
 from engine.timing.parse import MANUALLY, REBOOT
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
 
 GRAMMAR: Final = "grammar"
 MODEL_CONFIDENCE: Final = 0.5

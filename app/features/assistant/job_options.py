@@ -7,9 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from app.formats.schedule_grammar.normalization import NUMBERS
-from app.formats.schedule_grammar.tasks import TARGET
 from engine.model.jobs.job import Document
+from engine.timing.schedule_grammar.normalization import NUMBERS
+from engine.timing.schedule_grammar.tasks import TARGET
 
 _WORD_COUNTS: Final = {"once": 1, "twice": 2, "thrice": 3, "a": 1, "an": 1}
 _NUMBER: Final = rf"(?:\d{{1,6}}|{'|'.join(word for word in NUMBERS if NUMBERS[word].isdigit())})"

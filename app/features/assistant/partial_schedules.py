@@ -7,12 +7,12 @@ from contextlib import suppress
 from typing import Final
 
 from app.features.assistant.schemas import PartialSchedule
-from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
-from app.formats.schedule_grammar.phrases import parse_schedule_phrase
-from app.formats.schedule_grammar.scanner import scan
-from app.formats.schedule_grammar.tasks import TARGET
-from app.formats.schedule_grammar.terms import And, Comma, Not, Or, Word
 from engine.core.ids import Instant
+from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
+from engine.timing.schedule_grammar.scanner import scan
+from engine.timing.schedule_grammar.tasks import TARGET
+from engine.timing.schedule_grammar.terms import And, Comma, Not, Or, Word
 
 _CLAUSE_END: Final = re.compile(r"[,;?!]|\.(?:\s|$)")
 _SCHEDULE_START: Final = re.compile(r"\b(?:every|each|daily|hourly|nightly)\b", re.IGNORECASE)

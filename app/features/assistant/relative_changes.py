@@ -6,14 +6,14 @@ import re
 from typing import Final
 
 from app.features.assistant.cron_fields import Expression, Expressions, split_schedule
-from app.formats.schedule_grammar.clocks import DAY_MINUTES
-from app.formats.schedule_grammar.days import Days
-from app.formats.schedule_grammar.expressions import cron_expressions
-from app.formats.schedule_grammar.parsing import UnclearPhrase, UnknownWords
-from app.formats.schedule_grammar.spelling import standard_spelling
-from app.formats.schedule_grammar.times_of_day import TimesOfDay
 from engine.timing.dialects import Dialect
 from engine.timing.fields import Fields, values_of
+from engine.timing.schedule_grammar.clocks import DAY_MINUTES
+from engine.timing.schedule_grammar.days import Days
+from engine.timing.schedule_grammar.expressions import cron_expressions
+from engine.timing.schedule_grammar.parsing import UnclearPhrase, UnknownWords
+from engine.timing.schedule_grammar.spelling import standard_spelling
+from engine.timing.schedule_grammar.times_of_day import TimesOfDay
 
 ADDITION: Final = re.compile(r"^(?:also|add|include) +(?=\w)", re.IGNORECASE)
 """A final "too" is not accepted, because "move it to 7am too" may mean "like the other job"."""

@@ -43,17 +43,25 @@ from app.features.assistant.schedule_shapes import (
     has_window,
     times_in_each_hour,
 )
-from app.formats.schedule_grammar.builder import build_schedule
-from app.formats.schedule_grammar.clarifications import apply_clarifications
-from app.formats.schedule_grammar.clauses import Clause
-from app.formats.schedule_grammar.days import Days
-from app.formats.schedule_grammar.expressions import cron_expressions
-from app.formats.schedule_grammar.negation import apply_negations
-from app.formats.schedule_grammar.one_time import is_one_time
-from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
-from app.formats.schedule_grammar.scanner import scan
-from app.formats.schedule_grammar.tasks import separate_task, unknown_words
-from app.formats.schedule_grammar.terms import (
+from engine.core.clock import DAY_US, SECOND_US
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant
+from engine.timing.dialects import Dialect
+from engine.timing.fields import parse_fields, values_of
+from engine.timing.months import KINDS, kind_shape
+from engine.timing.parse import Timing, has_fixed_start, schedule_of
+from engine.timing.schedule import Once as OneTime
+from engine.timing.schedule_grammar.builder import build_schedule
+from engine.timing.schedule_grammar.clarifications import apply_clarifications
+from engine.timing.schedule_grammar.clauses import Clause
+from engine.timing.schedule_grammar.days import Days
+from engine.timing.schedule_grammar.expressions import cron_expressions
+from engine.timing.schedule_grammar.negation import apply_negations
+from engine.timing.schedule_grammar.one_time import is_one_time
+from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
+from engine.timing.schedule_grammar.scanner import scan
+from engine.timing.schedule_grammar.tasks import separate_task, unknown_words
+from engine.timing.schedule_grammar.terms import (
     And,
     BusinessHours,
     Clock,
@@ -75,14 +83,6 @@ from app.formats.schedule_grammar.terms import (
     WindowStart,
     Zone,
 )
-from engine.core.clock import DAY_US, SECOND_US
-from engine.core.errors import InvalidDocument
-from engine.core.ids import Instant
-from engine.timing.dialects import Dialect
-from engine.timing.fields import parse_fields, values_of
-from engine.timing.months import KINDS, kind_shape
-from engine.timing.parse import Timing, has_fixed_start, schedule_of
-from engine.timing.schedule import Once as OneTime
 from engine.timing.zones import find_zone
 
 _CONFIRMATION: Final = re.compile(rf",? ?{REPLACE_TIMES}", re.IGNORECASE)

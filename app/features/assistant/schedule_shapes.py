@@ -7,11 +7,11 @@ from itertools import pairwise
 from typing import Final
 
 from app.features.assistant.cron_fields import Expressions
-from app.formats.schedule_grammar.times_of_day import TimesOfDay
 from engine.core.clock import HOUR_US, SECOND_US
 from engine.core.ids import Instant
 from engine.timing.fields import parse_fields, values_of
 from engine.timing.schedule import Every, Schedule
+from engine.timing.schedule_grammar.times_of_day import TimesOfDay
 
 _EVERY_DAY: Final = parse_fields("* * * * *")
 

@@ -11,14 +11,14 @@ from app.features.assistant.closed_days import closed_day_rule
 from app.features.assistant.job_options import AlertRequest, JobOptions, extract_job_options
 from app.features.assistant.partial_schedules import partial_schedule
 from app.features.assistant.schemas import PartialSchedule
-from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
-from app.formats.schedule_grammar.phrases import parse_schedule_phrase
-from app.formats.schedule_grammar.tasks import TARGET, unknown_words
 from engine.core import limits
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing
+from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
+from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
+from engine.timing.schedule_grammar.tasks import TARGET, unknown_words
 
 _NAME: Final = re.compile(r"[^A-Za-z0-9._-]+")
 _TASK_NAME_MAX: Final = 64

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 from zlib import crc32
 
 from app.formats.definitions import read_yaml
-from app.formats.schedule_grammar.normalization import normalize_phrase
+from engine.timing.schedule_grammar.normalization import normalize_phrase
 
 FILE: Final = Path(__file__).parents[3] / "data" / "schedules" / "kinds.yaml"
 MINUTES_PER_DAY: Final = 1440

@@ -11,7 +11,7 @@ import sys
 import time
 from contextlib import suppress
 from threading import Thread
-from typing import IO, Annotated, Final
+from typing import IO, Annotated, Any, Final
 from urllib.parse import urlencode, urljoin
 
 import httpx
@@ -19,7 +19,9 @@ import typer
 
 from app.cli.output import Output, OutputOption, show
 from app.cli.parameter_marks import names_resource
+from app.cli.schedules import SCHEDULE, schedule_fields
 from app.cli.session import WRONG_USAGE, connected, print_notice, refuse
+from app.cli.times import local_time
 from app.client.connection import connection_options
 from app.client.errors import Unreachable
 from app.features.heartbeats.ping_command import curl_command
@@ -48,7 +50,10 @@ def watch(
         ),
     ],
     schedule: Annotated[
-        str, typer.Option(help='Schedule on which the external job runs, such as "0 3 * * *".')
+        str,
+        typer.Option(
+            help="When the external job runs, as a cron expression or in words.", **SCHEDULE
+        ),
     ],
     timezone: Annotated[
         str, typer.Option(help="Time zone of the machine on which the external job runs.")
@@ -60,29 +65,29 @@ def watch(
     """Create a heartbeat monitor that alerts when an external job stops pinging."""
     namespace, _, short = name.rpartition("/")
     with connected(context) as client:
-        job = client.jobs.create(
-            {
-                "name": short,
-                "namespace": namespace or "default",
-                "schedule": schedule,
-                "timezone": timezone,
-                "dispatch": {
-                    "type": "heartbeat",
-                    "heartbeat": {"grace": grace, "longest": longest},
-                },
-                "enabled": True,
-            }
-        )
+        document: Any = {
+            "name": short,
+            "namespace": namespace or "default",
+            "timezone": timezone,
+            **schedule_fields(schedule, timezone),
+            "dispatch": {
+                "type": "heartbeat",
+                "heartbeat": {"grace": grace, "longest": longest},
+            },
+            "enabled": True,
+        }
+        job = client.jobs.create(document)
         address = urljoin(client.url, job["ping"] or "")
-    expected = f"{job['namespace']}/{job['name']} expects its first ping at {job['next_run']}."
+    first = local_time(job["next_run"] or "no time")
+    expected = f"{job['namespace']}/{job['name']} expects its first ping at {first}."
     if not job["ping"]:
         show(job, output, (f"{expected} Its ping URL is shown to users who may run or edit it.",))
         return
     lines = (
         f"{expected} To send pings, use this crontab line:",
-        f"  {schedule} COMMAND && {curl_command(address)}",
+        f"  {job['schedule']} COMMAND && {curl_command(address)}",
         "or, with its duration, exit status and output:",
-        f"  {schedule} chronosctl job exec {address} -- COMMAND",
+        f"  {job['schedule']} chronosctl job exec {address} -- COMMAND",
     )
     show(job, output, lines)
 
@@ -105,10 +110,8 @@ def execute(
     create: Annotated[
         str,
         typer.Option(
-            metavar="SCHEDULE",
-            help=(
-                "If the heartbeat job namespace/name does not exist, create it with this schedule."
-            ),
+            help="Create the heartbeat job namespace/name with this schedule, unless it exists.",
+            **SCHEDULE,
         ),
     ] = "",
     timezone: Annotated[str, typer.Option(help="The time zone of the --create schedule.")] = "UTC",

@@ -65,6 +65,7 @@ from engine.timing.dialects import Dialect
 from engine.timing.interval import shortest_interval
 from engine.timing.parse import MANUALLY, Timing, is_reboot, schedule_of
 from engine.timing.schedule import Schedule
+from engine.timing.schedule_words import is_in_words, read_schedule
 
 NO_RETRIES = RetryPolicy(max_attempts=1)
 FAILURES_MAX = 100_000
@@ -117,6 +118,7 @@ def parse_job(
         InvalidDocument: the document is invalid, with a field path, reason and hint for each error.
     """
     problems: list[Problem] = []
+    document = _with_schedule_expression(document, stored, problems)
     reader = Reader(expanded(document, enabled=stored is None or stored.enabled), "", problems)
     name = reader.text("name", stored.name if stored else "")
     if not NAME.match(name) and not any(p.field == "name" for p in problems):
@@ -221,6 +223,23 @@ def parse_job(
     reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))
     InvalidDocument.raise_if_any(problems)
     return spec, enabled
+
+
+def _with_schedule_expression(
+    document: Mapping[str, Any], stored: Job | None, problems: list[Problem]
+) -> Mapping[str, Any]:
+    """Return a document in which a schedule in words is replaced with its expression."""
+    if not (isinstance(document, Mapping) and is_in_words(document.get("schedule"))):
+        return document
+    if document.get("dialect") not in (None, Dialect.DEBIAN):
+        return document
+    zone, current = str(document.get("timezone") or ""), stored.spec.schedule if stored else ""
+    try:
+        return {**document, **read_schedule(document["schedule"], zone, current=current).fields}
+    except InvalidDocument as error:
+        # The placeholder lets the other fields be checked, among them an unknown time zone.
+        problems += [problem for problem in error.problems if problem.field == "schedule"]
+        return {**document, "schedule": "@daily"}
 
 
 def _as_follower(

@@ -8,6 +8,7 @@ from typing import Any, Final
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
 from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
+from engine.timing.schedule_words import is_in_words
 
 SHORT_FIELDS: Final = frozenset({"command", "url", "host"})
 CRON_DEFAULTS: Final[dict[str, Any]] = {
@@ -74,6 +75,8 @@ def expanded_patch(patch: Mapping[str, Any]) -> dict[str, Any]:
         implied["repeatable"] = None
     if patch.get("schedule"):
         implied["follows_upstream"] = None
+    if is_in_words(patch.get("schedule")):
+        implied["dialect"] = None
     if "covers" in patch:
         implied["inherits_covers"] = None
     if patch.get("covers") or ("schedule" in patch and not patch["schedule"]):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
@@ -13,6 +13,7 @@ from engine.model.faults import FAULTS, LATENCY
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description, Duration
 from engine.timing.parse import parse_schedule
+from engine.timing.schedule_words import is_in_words, read_schedule
 from engine.timing.zones import find_zone
 
 FOLLOWER: Final = "follower"
@@ -100,6 +101,19 @@ class ExperimentSpec(Spec):
                 "latency needs a delay of 1s at most, because a longer one acts like a partition"
             )
         return self
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_schedule_words(cls, fields: Any) -> Any:
+        if not (isinstance(fields, dict) and is_in_words(fields.get("schedule"))):
+            return fields
+        try:
+            timing = read_schedule(fields["schedule"], str(fields.get("timezone") or "")).fields
+        except InvalidDocument as error:
+            raise ValueError(str(error.problems[0])) from error
+        if timing.keys() & {"starts_at", "ends_at"}:
+            raise ValueError("the schedule of an experiment cannot have a start or an end")
+        return fields | timing
 
     @model_validator(mode="after")
     def _check_schedule(self) -> Self:

@@ -28,6 +28,7 @@ from engine.model.templates.template_rendering import (
 )
 from engine.model.validation.reader import one_of, shown
 from engine.timing.parse import parse_schedule
+from engine.timing.schedule_words import read_schedule
 
 _TEXT_MAX: Final = 2000
 _NAME: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
@@ -485,7 +486,7 @@ def _check_text(variable: Variable, value: str) -> None:
         )
     if kind is VariableType.CRON:
         try:
-            parse_schedule(value, "UTC")
+            parse_schedule(read_schedule(value).fields["schedule"], "UTC")
         except InvalidDocument as error:
             raise _InvalidValue(error.problems[0].reason, error.problems[0].hint) from None
     if kind is VariableType.DURATION:

@@ -10,9 +10,9 @@ import pytest
 
 from app.features.assistant.sentences import draft_from_sentence
 from app.features.assistant.suggestions import suggest_schedules
-from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
-from app.formats.schedule_grammar.phrases import parse_schedule_phrase
 from engine.timing.parse import parse_schedule
+from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
 from tests.kit.sizes import sampled
 
 PHRASES = Path(__file__).parents[2] / "data" / "phrases"

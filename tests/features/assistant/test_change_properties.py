@@ -10,10 +10,10 @@ from typing import NamedTuple
 
 from app.features.assistant.changes import change_request, draft_change
 from app.features.assistant.schedule_changes import change_schedule
-from app.formats.schedule_grammar.parsing import UnclearPhrase
 from engine.model.jobs.document import parse_timing
 from engine.model.jobs.job import Job, unsaved_job
 from engine.timing.parse import Timing
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
 from tests.features.assistant.test_assistant import NOW, PHRASES, fires
 from tests.features.assistant.test_schedule_properties import DAYS, clock, listed, ordinal
 

@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 
 from app.features.assistant.change_checks import REPLACE_TIMES
 from app.features.assistant.schedule_changes import change_schedule, check_replacement
-from app.formats.schedule_grammar.parsing import UnclearPhrase
 from engine.core.clock import DAY_US, from_datetime
 from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import parse_fields
 from engine.timing.parse import Timing, schedule_of
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
 from tests.features.assistant.test_api import JOBS, URL, say
 
 NOW = from_datetime(datetime(2027, 1, 4, tzinfo=UTC))  # a Monday

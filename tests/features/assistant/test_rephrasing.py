@@ -12,7 +12,7 @@ from app.features.assistant.questions.parts import UnclearQuestion
 from app.features.assistant.questions.planner import plan_question
 from app.features.assistant.questions.reading import describe
 from app.features.assistant.sentences import draft_from_sentence
-from app.formats import schedule_grammar
+from engine.timing import schedule_grammar
 from tests.features.assistant import test_questions
 from tests.features.assistant.test_assistant import NOW, phrases
 

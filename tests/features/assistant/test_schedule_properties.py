@@ -8,10 +8,10 @@ from random import Random
 
 import pytest
 
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.phrases import parse_schedule_phrase
 from engine.core.clock import SECOND_US
 from engine.timing.parse import parse_schedule
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
 from tests.features.assistant.test_assistant import NOW, fires
 
 EXAMPLES = 300

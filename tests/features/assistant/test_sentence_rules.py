@@ -65,14 +65,13 @@ def test_sentence_has_schedule_and_name(sentence: str, schedule: str, name: str)
         ("send the hourly report every weekday", ("hourly is part of the name",)),
         ("send the weekly report at 9am", ()),
         ("send the evening report every weekday", ()),
-        ("rotate keys every 90 days at 3am", ()),
-        ("rotate keys every 30 days at 3am", ()),
-        ("rotate keys every 90 days starting April 1", ()),
+        ("rotate keys every 90 days at 3am and 3pm", ()),
+        ("rotate keys every 30 days at 3am and 3pm", ()),
         ("rotate keys every 90 days, every 90 days of the month", ()),
         ("every 45 days of the month", ()),
         ("every 3 days on Mondays at 9am", ()),
         ("every 100 minutes on weekdays", ()),
-        ("every 3 days at 9am", ("every 3 days of the month",)),
+        ("every 3 days at 9am and 5pm", ("every 3 days of the month",)),
     ],
 )
 def test_question_offers_only_answers_that_fit(sentence: str, choices: tuple[str, ...]) -> None:

@@ -124,7 +124,7 @@ def test_request_for_an_alert_is_recorded(words: str, alert: AlertRequest) -> No
         "mondays at 9am and fridays at 5pm",
         "every day at 10:00 IST",
         "every 5 hours on weekdays",
-        "every other day at 6am",
+        "every other day at 6am and 6pm",
         "on Friday at 17:00",
         "weekdays 9am to 5pm",
         "every hour starting at 9am",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.terms import (
     DAY_STEP_MAX,
     Comma,
     Interval,

@@ -5,14 +5,14 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from app.formats.schedule_grammar.clauses import Clause, does_not_fit
-from app.formats.schedule_grammar.clocks import (
+from engine.timing.schedule_grammar.clauses import Clause, does_not_fit
+from engine.timing.schedule_grammar.clocks import (
     DAY_MINUTES,
     minute_of_day,
     window_minutes,
 )
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.terms import (
     CLOCK_UNITS,
     BusinessHours,
     Clock,

@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from app.formats.schedule_grammar.normalization import normalize_phrase
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.patterns import DAY, MONTH
-from app.formats.schedule_grammar.typos import correct_typos
+from engine.timing.schedule_grammar.normalization import normalize_phrase
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.patterns import DAY, MONTH
+from engine.timing.schedule_grammar.typos import correct_typos
 
 _UNITS: Final = {"s": "second", "m": "minute", "h": "hour", "d": "day", "w": "week", "y": "year"}
 _SHORT_UNIT: Final = r"(secs?|mins?|hrs?|wks?|yrs?)"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from app.formats.schedule_grammar.clauses import does_not_fit
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.terms import Clock, DayPart
+from engine.timing.schedule_grammar.clauses import does_not_fit
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.terms import Clock, DayPart
 
 DAY_MINUTES: Final = 1_440
 NIGHT_END_HOUR: Final = 6

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import pairwise
 from typing import Final, TypeVar
 
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.terms import (
     CLOCK_UNITS,
     And,
     ClockValues,

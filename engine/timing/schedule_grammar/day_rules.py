@@ -6,8 +6,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from app.formats.schedule_grammar.parsing import DAYS, UnclearPhrase
-from app.formats.schedule_grammar.patterns import (
+from engine.timing.fields import MONTH_WORDS
+from engine.timing.schedule_grammar.parsing import DAYS, UnclearPhrase
+from engine.timing.schedule_grammar.patterns import (
     AND,
     DAY,
     MONTH,
@@ -20,7 +21,7 @@ from app.formats.schedule_grammar.patterns import (
     listed_values,
     number_in,
 )
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.terms import (
     DayPart,
     Interval,
     MonthDays,
@@ -29,7 +30,6 @@ from app.formats.schedule_grammar.terms import (
     Term,
     Weekdays,
 )
-from engine.timing.fields import MONTH_WORDS
 
 RULES: Final = Rules()
 WORKDAYS: Final = frozenset(range(1, 6))

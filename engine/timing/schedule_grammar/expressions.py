@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from app.formats.schedule_grammar.days import ALL_MONTHS, Days
-from app.formats.schedule_grammar.times_of_day import TimesOfDay
 from engine.core.ranges import consecutive_groups
+from engine.timing.schedule_grammar.days import ALL_MONTHS, Days
+from engine.timing.schedule_grammar.times_of_day import TimesOfDay
 
 
 def cron_expressions(days: Days, times: TimesOfDay) -> list[str]:

@@ -1,4 +1,4 @@
-"""The errors and the result of the assistant's phrase parsers."""
+"""The errors and the result of the phrase parsers."""
 
 from __future__ import annotations
 

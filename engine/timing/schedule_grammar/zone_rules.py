@@ -6,10 +6,10 @@ import re
 from functools import cache
 from typing import Final
 
-from app.formats.schedule_grammar.normalization import normalize_phrase
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.patterns import Rules
-from app.formats.schedule_grammar.terms import Term, Zone
+from engine.timing.schedule_grammar.normalization import normalize_phrase
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.patterns import Rules
+from engine.timing.schedule_grammar.terms import Term, Zone
 from engine.timing.zones import zone_names
 
 _ABBREVIATIONS: Final = {

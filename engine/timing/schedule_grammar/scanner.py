@@ -6,16 +6,16 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from app.formats.schedule_grammar import (
+from engine.timing.schedule_grammar import (
     dates,
     day_rules,
     describer_rules,
     interval_rules,
     time_rules,
 )
-from app.formats.schedule_grammar.spelling import standard_spelling
-from app.formats.schedule_grammar.terms import And, Comma, Term, Word, Zone
-from app.formats.schedule_grammar.zone_rules import zone_rules
+from engine.timing.schedule_grammar.spelling import standard_spelling
+from engine.timing.schedule_grammar.terms import And, Comma, Term, Word, Zone
+from engine.timing.schedule_grammar.zone_rules import zone_rules
 
 _RULES: Final = (
     *describer_rules.RULES,

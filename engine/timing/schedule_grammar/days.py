@@ -6,9 +6,9 @@ from calendar import day_name
 from datetime import date
 from typing import Final, NamedTuple
 
-from app.formats.schedule_grammar.clauses import Clause, does_not_fit
-from app.formats.schedule_grammar.parsing import DAYS, UnclearPhrase
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.clauses import Clause, does_not_fit
+from engine.timing.schedule_grammar.parsing import DAYS, UnclearPhrase
+from engine.timing.schedule_grammar.terms import (
     Interval,
     MonthDays,
     Months,
@@ -60,10 +60,10 @@ def take_days(clause: Clause, start: date | None, *, has_time: bool, is_interval
         if interval.count > 1:
             can_step = interval is daily and days.is_every_day
             raise UnclearPhrase(
-                f"a cron schedule cannot repeat every {interval.count} {interval.unit}s: on which "
-                "days of the week or month should the job run?",
+                f"a schedule that repeats every {interval.count} {interval.unit}s has one run each "
+                "time, and no exceptions; when should the job run?",
                 (f"every {interval.count} days of the month",) if can_step else (),
-                example="on the 1st and 3rd Monday of the month at 9am",
+                example="every 2 weeks on Monday at 9am",
             )
     if daily and (is_single or days.nth_weekdays or len(days.month_days) == 1):
         raise does_not_fit(daily)
@@ -105,8 +105,9 @@ def _take_listed_days(clause: Clause) -> Days:
     if nth and not (nth.is_certain or is_monthly or months):
         day = _describe_nth_weekday(nth.values[0])
         raise UnclearPhrase(
-            f"is that {day} of each month? A cron schedule cannot repeat every few weeks",
+            f"is that {day} of each month?",
             (f"{day} of the month",),
+            example="every 2 weeks on Monday at 9am",
         )
     return Days(
         frozenset(month_days.values if month_days else ()),

@@ -7,15 +7,17 @@ from collections.abc import Sequence
 from datetime import UTC, date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
-from app.formats.schedule_grammar.clarifications import apply_clarifications
-from app.formats.schedule_grammar.clauses import Clause
-from app.formats.schedule_grammar.dates import resolve_date, resolve_upcoming_date
-from app.formats.schedule_grammar.negation import apply_negations
-from app.formats.schedule_grammar.one_time import is_one_time, one_time_schedule
-from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
-from app.formats.schedule_grammar.patterns import TO
-from app.formats.schedule_grammar.recurring import recurring_schedule
-from app.formats.schedule_grammar.terms import (
+from engine.timing.parse import REBOOT
+from engine.timing.schedule_grammar.clarifications import apply_clarifications
+from engine.timing.schedule_grammar.clauses import Clause
+from engine.timing.schedule_grammar.dates import resolve_date, resolve_upcoming_date
+from engine.timing.schedule_grammar.day_intervals import day_interval_schedule
+from engine.timing.schedule_grammar.negation import apply_negations
+from engine.timing.schedule_grammar.one_time import is_one_time, one_time_schedule
+from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from engine.timing.schedule_grammar.patterns import TO
+from engine.timing.schedule_grammar.recurring import recurring_schedule
+from engine.timing.schedule_grammar.terms import (
     UNIT_SECONDS,
     Descriptor,
     EndDate,
@@ -32,7 +34,6 @@ from app.formats.schedule_grammar.terms import (
     Weekdays,
     Zone,
 )
-from engine.timing.parse import REBOOT
 from engine.timing.time_ranges import add_months
 
 
@@ -54,7 +55,8 @@ def build_schedule(terms: Sequence[Term], now: datetime) -> ParsedSchedule:
         return ParsedSchedule(schedule, zone, notes=_midnight_notes(terms, schedule, now))
     starts, ends = _take_bounds(phrase, now)
     holidays = _take_holidays(phrase)
-    schedule = recurring_schedule(phrase, starts.date() if starts else None)
+    start = starts.date() if starts else None
+    schedule = day_interval_schedule(phrase, start, now) or recurring_schedule(phrase, start)
     has_end_date = any(isinstance(term, EndDate) for term in terms)
     notes = (f"The job does not run from {ends:%Y-%m-%d} on.",) if has_end_date else ()
     return ParsedSchedule(

@@ -13,9 +13,9 @@ from difflib import get_close_matches
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from app.formats.schedule_grammar import vocabulary
-from app.formats.schedule_grammar.parsing import UnknownWords
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar import vocabulary
+from engine.timing.schedule_grammar.parsing import UnknownWords
+from engine.timing.schedule_grammar.terms import (
     And,
     Comma,
     Interval,

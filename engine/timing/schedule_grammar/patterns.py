@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
-from app.formats.schedule_grammar.terms import Term
+from engine.timing.schedule_grammar.terms import Term
 
 DAY: Final = (
     r"(?:sun(?:days?)?|mon(?:days?)?|tue(?:sdays?|s)?|wed(?:nesdays?|s)?|thu(?:rsdays?|rs?)?"

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from datetime import UTC, date, datetime, time, timedelta
 
-from app.formats.schedule_grammar.clauses import Clause
-from app.formats.schedule_grammar.clocks import NIGHT_END_HOUR, minute_of_day
-from app.formats.schedule_grammar.dates import resolve_upcoming_date
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.terms import (
+from engine.timing.fields import MONTH_WORDS
+from engine.timing.schedule_grammar.clauses import Clause
+from engine.timing.schedule_grammar.clocks import NIGHT_END_HOUR, minute_of_day
+from engine.timing.schedule_grammar.dates import resolve_upcoming_date
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.terms import (
     UNIT_SECONDS,
     Comma,
     DayPart,
@@ -21,7 +22,6 @@ from app.formats.schedule_grammar.terms import (
     Time,
     Weekdays,
 )
-from engine.timing.fields import MONTH_WORDS
 
 
 def is_one_time(phrase: Clause) -> bool:

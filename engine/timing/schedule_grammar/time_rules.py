@@ -6,8 +6,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.patterns import (
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.patterns import (
     AND,
     MONTH,
     NUMBER,
@@ -18,7 +18,7 @@ from app.formats.schedule_grammar.patterns import (
     listed_numbers,
     listed_values,
 )
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.terms import (
     And,
     BusinessHours,
     Clock,

@@ -8,9 +8,10 @@ from contextlib import suppress
 from datetime import date, timedelta
 from typing import Final
 
-from app.formats.schedule_grammar.day_rules import month_of, weekday_of
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.patterns import (
+from engine.timing.fields import MONTH_WORDS
+from engine.timing.schedule_grammar.day_rules import month_of, weekday_of
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.patterns import (
     DAY,
     MONTH,
     NUMBER,
@@ -19,7 +20,7 @@ from app.formats.schedule_grammar.patterns import (
     TO,
     Rules,
 )
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.terms import (
     UNIT_SECONDS,
     DayPart,
     Delay,
@@ -30,7 +31,6 @@ from app.formats.schedule_grammar.terms import (
     StartDate,
     Term,
 )
-from engine.timing.fields import MONTH_WORDS
 from engine.timing.time_ranges import add_months
 
 RULES: Final = Rules()

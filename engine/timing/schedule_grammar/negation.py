@@ -6,9 +6,9 @@ from collections import deque
 from collections.abc import Sequence
 from typing import Final
 
-from app.formats.schedule_grammar.clauses import does_not_fit
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.clauses import does_not_fit
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.terms import (
     And,
     BusinessHours,
     Comma,

@@ -8,19 +8,20 @@ from datetime import date
 from fractions import Fraction
 from typing import NamedTuple
 
-from app.formats.schedule_grammar.clauses import (
+from engine.core import limits
+from engine.timing.schedule_grammar.clauses import (
     SEVERAL_SCHEDULES,
     Clause,
     does_not_fit,
     split_alternatives,
 )
-from app.formats.schedule_grammar.clocks import NIGHT_END_HOUR
-from app.formats.schedule_grammar.day_rules import WEEKEND, WORKDAYS
-from app.formats.schedule_grammar.days import Days, take_days
-from app.formats.schedule_grammar.expressions import cron_expressions
-from app.formats.schedule_grammar.interval_rules import interval_of
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.clocks import NIGHT_END_HOUR
+from engine.timing.schedule_grammar.day_rules import WEEKEND, WORKDAYS
+from engine.timing.schedule_grammar.days import Days, take_days
+from engine.timing.schedule_grammar.expressions import cron_expressions
+from engine.timing.schedule_grammar.interval_rules import interval_of
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.terms import (
     CLOCK_UNITS,
     DAY_STEP_MAX,
     UNIT_SECONDS,
@@ -43,8 +44,7 @@ from app.formats.schedule_grammar.terms import (
     WindowEnd,
     WindowStart,
 )
-from app.formats.schedule_grammar.times_of_day import TimesOfDay, take_times_of_day
-from engine.core import limits
+from engine.timing.schedule_grammar.times_of_day import TimesOfDay, take_times_of_day
 from engine.timing.union import SEPARATOR
 
 

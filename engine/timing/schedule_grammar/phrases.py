@@ -10,11 +10,16 @@ from functools import partial
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from app.formats.schedule_grammar.builder import build_schedule
-from app.formats.schedule_grammar.clauses import Clause
-from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
-from app.formats.schedule_grammar.scanner import scan
-from app.formats.schedule_grammar.tasks import (
+from engine.core import limits
+from engine.core.clock import from_datetime
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant
+from engine.timing.parse import Timing, schedule_of
+from engine.timing.schedule_grammar.builder import build_schedule
+from engine.timing.schedule_grammar.clauses import Clause
+from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from engine.timing.schedule_grammar.scanner import scan
+from engine.timing.schedule_grammar.tasks import (
     CONFIRMATION,
     TARGET,
     is_part_of_name,
@@ -22,7 +27,7 @@ from app.formats.schedule_grammar.tasks import (
     require_clear_end,
     separate_task,
 )
-from app.formats.schedule_grammar.terms import (
+from engine.timing.schedule_grammar.terms import (
     And,
     BusinessHours,
     ClockValues,
@@ -38,12 +43,7 @@ from app.formats.schedule_grammar.terms import (
     WindowStart,
     Word,
 )
-from app.formats.schedule_grammar.vocabulary import ARTICLES
-from engine.core import limits
-from engine.core.clock import from_datetime
-from engine.core.errors import InvalidDocument
-from engine.core.ids import Instant
-from engine.timing.parse import Timing, schedule_of
+from engine.timing.schedule_grammar.vocabulary import ARTICLES
 from engine.timing.zones import find_zone
 
 _ADJECTIVE: Final = re.compile(

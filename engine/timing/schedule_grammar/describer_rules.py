@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from app.formats.schedule_grammar.clocks import minute_of_day
-from app.formats.schedule_grammar.day_rules import month_days, month_of, weekday_of
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.patterns import (
+from engine.timing.schedule_grammar.clocks import minute_of_day
+from engine.timing.schedule_grammar.day_rules import month_days, month_of, weekday_of
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.patterns import (
     AND,
     DAY,
     MONTH,
@@ -20,8 +20,8 @@ from app.formats.schedule_grammar.patterns import (
     listed_values,
     number_in,
 )
-from app.formats.schedule_grammar.terms import ClockValues, Months, Term, Weekdays
-from app.formats.schedule_grammar.time_rules import clock_of
+from engine.timing.schedule_grammar.terms import ClockValues, Months, Term, Weekdays
+from engine.timing.schedule_grammar.time_rules import clock_of
 
 RULES: Final = Rules()
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from fractions import Fraction
 from typing import Final
 
-from app.formats.schedule_grammar.parsing import UnclearPhrase
-from app.formats.schedule_grammar.patterns import DAY, ORDINAL, Rules, number_in
-from app.formats.schedule_grammar.terms import (
+from engine.timing.parse import MANUALLY, REBOOT
+from engine.timing.schedule_grammar.day_rules import weekday_of
+from engine.timing.schedule_grammar.parsing import UnclearPhrase
+from engine.timing.schedule_grammar.patterns import DAY, ORDINAL, Rules, number_in
+from engine.timing.schedule_grammar.terms import (
     CLOCK_UNITS,
     UNIT_SECONDS,
     And,
@@ -20,8 +23,8 @@ from app.formats.schedule_grammar.terms import (
     OneJob,
     Or,
     Term,
+    Weekdays,
 )
-from engine.timing.parse import MANUALLY, REBOOT
 
 RULES: Final = Rules()
 _UNIT: Final = r"(second|minute|hour|day|week|month|quarter|year)s?"
@@ -120,15 +123,20 @@ def _days_a_week(match: re.Match[str]) -> Term:
     return Frequency(int(match[1]), "week")
 
 
-@RULES.add(rf"bi-?(?:weekly|monthly)|fortnightly|every fortnight|(?:every other|alternate) {DAY}")
-def _every_other_week(match: re.Match[str]) -> Term:
+@RULES.add(r"bi-?(?:week|month)ly")
+def _twice_or_every_other(match: re.Match[str]) -> Term:
     raise UnclearPhrase(
-        f'a cron schedule cannot repeat "{match[0]}"; on which days of the week or month should '
-        "the job run?",
-        example="on the 1st and 3rd Tuesday of the month at 10am",
+        f'"{match[0]}" has two meanings; on which days should the job run?',
+        example="every 2 weeks on Tuesday at 10am",
     )
 
 
+@RULES.add(rf"(?:every other|alternate) ({DAY})")
+def _every_other_weekday(match: re.Match[str]) -> Sequence[Term]:
+    return Interval(2, "week"), Weekdays(frozenset({weekday_of(match[1])}))
+
+
+RULES.constant(r"fortnightly|every fortnight", Interval(2, "week"))
 RULES.constant(rf"{_EVERY} (?:half(?: an)?|1/2) hour|half hourly", Interval(30, "minute"))
 RULES.constant(rf"{_EVERY} quarter(?: of an)? hour|quarter hourly", Interval(15, "minute"))
 RULES.constant(rf"{_EVERY} half(?: a)? minute", Interval(30, "second"))
