@@ -358,6 +358,7 @@ class Resources:
             )
             problem = Problem("version", message, "enter the secret again")
             raise Refused("CONFLICT", message, (problem,))
+        continues_versions = stored is None and self._view.rules().continues_resource_versions
         try:
             saved = await self.save(
                 kind,
@@ -365,7 +366,8 @@ class Resources:
                 if_version=stored.version if stored else 0,
                 actor=actor,
                 request_id=request_id,
-                comment=f"rollback to version {number}",
+                comment=f"rollback to version {number}",  # `resource_versions.sql` looks for it
+                previous_version=versions[0]["version"] if continues_versions else 0,
             )
         except InvalidDocument as error:
             message = f"version {number} cannot be restored: {error.problems[0]}"

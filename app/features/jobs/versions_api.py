@@ -49,7 +49,7 @@ async def read_version(request: Request, ref: str, number: Number) -> Reply[JobV
     if version is None:
         find_job(services, ref)
         raise not_found(
-            "version", str(number), f"use a version number from GET /api/v1/jobs/{ref}/versions"
+            "version", str(number), f"list the versions with: chronosctl history job {ref}"
         )
     return fetched(request, cast(JobVersion, version))
 
@@ -69,7 +69,7 @@ async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Rep
     await catch_up(request)
     if await run_in_threadpool(services.queries.version, job.id, number) is None:
         raise not_found(
-            "version", str(number), f"use a version number from GET /api/v1/jobs/{ref}/versions"
+            "version", str(number), f"list the versions with: chronosctl history job {ref}"
         )
     changed, before = await services.gate.versions.rollback(
         job.id, number, actor=actor_of(request), request_id=key

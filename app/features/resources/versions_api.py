@@ -124,7 +124,7 @@ def _version(kind: Kind, ref: str, past: ResourceHistory, number: int) -> Resour
     for version in _versions_document(past)["versions"]:
         if version["version"] == number:
             return version
-    hint = f"use a version number from GET /api/v1/{kind.plural}/{ref}/-/versions"
+    hint = f"list the versions with: chronosctl history {kind.name} {ref}"
     raise not_found("version", str(number), hint)
 
 

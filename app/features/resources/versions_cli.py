@@ -12,6 +12,7 @@ from app.cli.documents import job_ref
 from app.cli.listing import ListFormat, Listing, list_command
 from app.cli.output import write
 from app.cli.session import connected
+from app.cli.times import local_time
 from app.client.code_words import code_change_lines
 from app.client.errors import ApiError
 from app.features.resources.cli import Kind, Ref
@@ -50,11 +51,12 @@ def history(
     def patches(shown: list[Any]) -> Iterator[str]:
         return _patches(f"{kind} {ref}", page["versions"], len(shown), code_changes)
 
-    listing.show(page, "versions", patches if patch else columns, as_object=True)
-    if listing.output is ListFormat.TABLE and not patch and (deletion := page.get("deleted")):
+    if listing.output is ListFormat.TABLE and (deletion := page.get("deleted")):
         write(
-            f"deleted by {deletion['by']} at {deletion['at']}" + f" {deletion['comment']}".rstrip()
+            f"deleted by {deletion['by']} at {local_time(deletion['at'])}"
+            + f" {deletion['comment']}".rstrip()
         )
+    listing.show(page, "versions", patches if patch else columns, as_object=True)
 
 
 def _versions_root(plural: str, ref: str) -> str:
@@ -71,7 +73,8 @@ def _patches(
 ) -> Iterator[str]:
     """Yield the diff between each version and its predecessor, newest first."""
     for version, before in zip(versions[:most], [*versions[1:], None], strict=False):
-        yield f"version {version['version']}, {version['created_at']} by {version['created_by']}"
+        created_at = local_time(version["created_at"])
+        yield f"version {version['version']}, {created_at} by {version['created_by']}"
         if version["comment"]:
             yield f"    {version['comment']}"
         sides = (

@@ -1,4 +1,4 @@
-"""Reads the earlier versions of a resource. Versions restart each time it is created."""
+"""Reads the earlier versions of a resource. Versions restart when it is created anew."""
 
 from __future__ import annotations
 
@@ -32,7 +32,8 @@ def resource_history(history: Readable, key: str) -> ResourceHistory:
     versions, deleted = list[Document](), None
     for change, version, config, fields, recorded_us, author, comment in rows:
         if change == "deleted":
-            deleted = {"at": rfc3339(recorded_us), "by": author, "comment": comment}
+            if not versions:  # otherwise it has been restored
+                deleted = {"at": rfc3339(recorded_us), "by": author, "comment": comment}
             continue
         versions.append(
             {

@@ -46,7 +46,7 @@ class Draft(Record, frozen=True, kw_only=True):
     """A resource to be saved. Its fields are as in `Resource`.
 
     `if_version` works as in `SaveQuery`. If `own` is None, the stored `own` data is left unchanged.
-    A new resource continues from `previous_version`, if it replaces one that was stored elsewhere.
+    A new resource continues from `previous_version`, if it restores or replaces an earlier one.
     """
 
     kind: str

@@ -64,8 +64,9 @@ async def test_rollback_restores_earlier_versions_and_deleted_resources(
     after_delete = await expect_ok(client.get(f"{WEEK}/-/versions"))
     assert (after_delete["total"], after_delete["deleted"]["comment"]) == (3, "not needed")
     back = await expect_ok(client.post(f"{WEEK}/-/rollback/2"))
-    assert (back["resource"]["turn"], back["rolled_back_from"], back["new_version"]) == ("1d", 0, 1)
-    assert (await expect_ok(client.get(f"{WEEK}/-/versions")))["total"] == 1
+    assert (back["resource"]["turn"], back["rolled_back_from"], back["new_version"]) == ("1d", 0, 4)
+    restored = await expect_ok(client.get(f"{WEEK}/-/versions"))
+    assert (restored["total"], restored["deleted"]) == (4, None)
 
 
 async def test_rollback_leaves_secret_values_unchanged(
