@@ -175,7 +175,16 @@ def check(
     is_allowed = namespace in namespaces if namespace else namespaces
     if not (namespaces.is_everywhere if everywhere else is_allowed):
         _audit_denial(request, caller, permission)
+        if not (namespace or everywhere):
+            namespace = _namespace_of_incident(request)
         raise forbidden(caller, Need(permission, namespace), anywhere=not everywhere)
+
+
+def _namespace_of_incident(request: Request) -> str:
+    """Return the namespace of the incident in a request's path, if the caller may see it."""
+    identity = request.path_params.get("incident_id")
+    incident = services_of(request).view.incident(identity) if identity else None
+    return incident.namespace if incident else ""
 
 
 def _audit_denial(request: Request, caller: str, permission: str) -> None:

@@ -71,9 +71,11 @@ def _update_needs(known: StateLookup, identity: str) -> Iterable[Need]:
     existing = filter(None, map(known.job, incident.jobs))
     jobs = [job for job in existing if incident.namespace in ("", job.namespace)]
     if not jobs:
-        yield Need("incident:update", incident.namespace)
+        found = "such incident" if incident.namespace else ""
+        yield Need("incident:update", incident.namespace, found=found)
     for job in jobs:
-        yield from needs_on_job("incident:update", job)
+        for need in needs_on_job("incident:update", job):
+            yield need._replace(found="such incident")
 
 
 class RecordChannelTest(Command, frozen=True, kw_only=True):

@@ -161,6 +161,14 @@ async def test_a_team_keeps_its_incident_when_its_jobs_are_deleted_or_moved(tmp_
         door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(shared,)))
         red, blue = [await issue_key(client, team, ["operator"], team) for team in ("red", "blue")]
         assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
+        for key, roles, team, message in (
+            ("reader", ["viewer"], "red", "incident:update in the namespace red"),
+            ("stranger", ["viewer"], "blue", "incident:update in any namespace"),
+            ("neighbor", ["operator"], "blue", "there is no such incident"),
+        ):
+            headers = await issue_key(client, key, roles, team)
+            refused = await client.post("/api/v1/incidents/inc_1/snooze", headers=headers)
+            assert message in refused.text
         acknowledged = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
         assert acknowledged.json()["data"]["recovered"] == ["job_deleted"]
         assert "blue" not in acknowledged.text
