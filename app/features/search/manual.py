@@ -55,9 +55,15 @@ def pages(folder: Path = FOLDER) -> dict[str, Path]:
 
 
 def read_page(name: str) -> tuple[str, str] | None:
-    """Return a page's current name and its text, given its name in any release."""
+    """Return a page's current name and its text, given its name in any release.
+
+    The name may lack its chapter, if only one page has it.
+    """
     former = json.loads(Path(__file__).with_name("former_pages.json").read_bytes())
     name = former.get(name, name)
+    namesakes = [page for page in pages() if page.rpartition("/")[2] == name]
+    if name not in pages() and len(namesakes) == 1:
+        name = namesakes[0]
     return (name, _read(pages()[name])) if name in pages() else None
 
 

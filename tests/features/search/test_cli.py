@@ -15,3 +15,7 @@ def test_unknown_page_suggests_a_search_of_the_manual(run: Run) -> None:
 def test_search_prints_its_hints(run: Run) -> None:
     assert "kind:rnu was searched as text" in run("search", "backup", "kind:rnu").stderr
     assert "more results match" in run("search", "job", "--limit", "1", "-o", "json").stderr
+
+
+def test_a_unique_name_of_a_page_needs_no_chapter(run: Run) -> None:
+    assert run("docs", "pauses").stdout == run("docs", "scheduling/pauses").stdout != ""
