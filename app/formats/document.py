@@ -10,9 +10,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import replace
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import yaml
 from yaml.composer import Composer, ComposerError
@@ -63,6 +64,8 @@ _PROSE: Final = frozenset({"title", "description", "documentation", "changes"})
 Elsewhere such quotes are probably plain quotes that a chat program has converted.
 """
 
+_COMMAND_KEYS: Final = ("command", "run")
+_SHELL_TEST: Final = re.compile(r"\b(?:command|run): +\[\[? ")
 _BLANKS: Final = re.compile(r"[ \t\r\n]*")
 _SURROGATE_ESCAPE: Final = re.compile(r"\\u[dD][89a-fA-F]")
 _BEGINS_JSON: Final = re.compile(r"""\s*(?:\{\s*(?:"|\})|\[\s*[\[{"\]])""")
@@ -111,8 +114,9 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         field: str = "",
         found: list[AmbiguousValue] | None = None,
         text_fields: Collection[str] = (),
+        changed_commands: list[Problem] | None = None,
     ):
-        """Create a loader that adds the text's ambiguous values to `found`, if that is given."""
+        """Create a loader that adds to `found` and `changed_commands`, if they are given."""
         CParser.__init__(self, text)
         Composer.__init__(self)
         SafeConstructor.__init__(self)
@@ -122,6 +126,7 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         self._field = field
         self._found = found
         self._text_fields = text_fields
+        self._changed_commands = changed_commands
 
     def construct_document(self, node: Node) -> Any:
         """Build a document's value, and note its ambiguous values."""
@@ -148,6 +153,9 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         is_alias, mark = isinstance(event, yaml.events.AliasEvent), event and event.start_mark
         if is_alias and not self.allows_aliases:
             raise _AmbiguousYamlError("an alias is not allowed", mark)
+        is_command = isinstance(index, ScalarNode) and index.value in _COMMAND_KEYS
+        if is_command and self._changed_commands is not None:
+            self._changed_commands += _command_changes(event)
         node = super().compose_node(parent, index)
         if node is None:
             return None
@@ -197,6 +205,20 @@ class _LenientLoader(_NoAliasLoader):
     is_lenient = True
 
 
+def _command_changes(event: Any) -> Iterator[Problem]:
+    """Yield how YAML changes a shell command. The field of each problem is its line number."""
+    if not isinstance(event, yaml.events.ScalarEvent):
+        return
+    start, end = cast(Any, event.start_mark), cast(Any, event.end_mark)
+    if event.tag == "!":
+        reason = f"YAML drops the ! before the command, which becomes: {event.value[:60]}"
+        yield Problem(str(start.line + 1), reason, "put the whole command in quotes")
+    elif not event.style and end.line > start.line:
+        reason = f"YAML joins the lines of the command, which becomes: {event.value[:60]}"
+        hint = "write | after the colon to keep the lines, or > to join them"
+        yield Problem(str(start.line + 1), reason, hint)
+
+
 def _has_typographic_quotes(node: Node) -> bool:
     is_bare = isinstance(node, ScalarNode) and not node.style
     return is_bare and _TYPOGRAPHIC_QUOTES.fullmatch(node.value) is not None
@@ -235,7 +257,8 @@ def parse(
             it for other systems' formats, which have their own rules.
         field: the name of the field, if the text is the value of a single field.
         text_fields: the YAML fields whose values stay as they are written; see `keep_as_text`.
-        warn: called for each value, such as `no` or `10.50`, that a free-form field converts.
+        warn: called for each value, such as `no` or `10.50`, that a free-form field converts,
+            and for each command that YAML changes.
 
     Raises:
         AmbiguousValuesError: a free-form field has values that YAML would silently retype.
@@ -248,11 +271,18 @@ def parse(
         )
     loader = _LenientLoader if is_kept else _Loader if aliases else _NoAliasLoader
     found: list[AmbiguousValue] = []
+    changed_commands: list[Problem] = []
     is_checked = not (is_kept or allow_ambiguous)
     documents = _json_or_yaml(
         text,
         name,
-        partial(loader, field=field, found=found if is_checked else None, text_fields=text_fields),
+        partial(
+            loader,
+            field=field,
+            found=found if is_checked else None,
+            text_fields=text_fields,
+            changed_commands=changed_commands if is_checked else None,
+        ),
     )
     if refused := [value for value in found if value.is_refused]:
         reported = refused[:AMBIGUOUS_VALUES_REPORTED_MAX]
@@ -260,6 +290,8 @@ def parse(
     if warn:
         for value in found[:AMBIGUOUS_VALUES_REPORTED_MAX]:
             warn(_ambiguity_problem(value, name))
+        for problem in changed_commands[:AMBIGUOUS_VALUES_REPORTED_MAX]:
+            warn(replace(problem, field=f"{name}:{problem.field}"))
     return documents
 
 
@@ -364,6 +396,8 @@ def _hint(reason: str, text: str, mark: Any) -> str:
         return _NO_COMMENT
     if any("\u00a0" in line for line in near):
         return "retype the spaces: one of them is a no-break space, probably copied from a web page"
+    if any(map(_SHELL_TEST.search, near)):
+        return "quote a command that begins with [, such as command: '[ -x /opt/x ] && /opt/x'"
     for keyword, hint in _REASONS:
         if keyword in reason:
             return hint

@@ -75,6 +75,7 @@ RECIPIENTS = re.compile(r"[\w.+%=/'@ ,-]{1,1000}", re.ASCII)
 READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
 DEFAULTABLE = ("retry_policy", "timeout")
 """The fields whose default value has another effect on some jobs if their document states it."""
+_COMMAND_OPTIONS = ("user", "env", "directory", "shell", "mode", "labels")
 _READ_ONLY_EXTRA = (
     "last_status",
     "health",
@@ -220,7 +221,12 @@ def parse_job(
         reader.add_problem("renamed_from", f"{shown(former)} is not a name", hint)
     _check_defaulted(reader)
     enabled = reader.flag("enabled", stored.enabled if stored else False)
-    reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))
+    is_command = target is not None and target.protocol == COMMAND
+    misplaced = [key for key in _COMMAND_OPTIONS if is_command and key in document]
+    for key in misplaced:
+        hint = f"write command: {{run: ..., {key}: ...}}"
+        reader.add_problem(key, "is an option of the command, not a field of the job", hint)
+    reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA, *misplaced))
     InvalidDocument.raise_if_any(problems)
     return spec, enabled
 
