@@ -16,6 +16,8 @@ from typer.main import get_command
 
 from app.cli.home import home_namespace
 from app.cli.parameter_marks import has_mark, names_job, names_resource
+from app.cli.session import WRONG_USAGE, connected, print_notice, refuse
+from app.client.errors import ApiError
 
 JOB: Final = "JOB"
 """The placeholder of an argument or option that names a job, in the namespace of `-n` if alone."""
@@ -105,6 +107,40 @@ def with_home_default(command: Any) -> Any:
 
     command.callback = run
     return command
+
+
+def with_count_check(command: Any) -> Any:
+    """Return a command that explains `-n 5`, which is a count in other programs."""
+    spellings = _spellings(command)
+    count = next((name for name in ("--tail", "--count", "--limit") if name in spellings), None)
+    option = next((parameter for parameter in command.params if "-n" in parameter.opts), None)
+    if count is None or option is None:
+        return command
+    command, callback = copy(command), command.callback
+
+    @wraps(callback)
+    def run(**values: Any) -> Any:
+        namespace = values[option.name]
+        if isinstance(namespace, str) and namespace.isdigit():
+            is_known = _may_have_jobs(namespace)
+            advice = f"-n names a namespace, and {namespace} has no jobs; try {count} {namespace}"
+            if not is_known and count == "--limit":  # an empty list is a correct result
+                print_notice(advice)
+            elif not is_known:
+                refuse(advice, WRONG_USAGE)
+        return callback(**values)
+
+    command.callback = run
+    return command
+
+
+def _may_have_jobs(namespace: str) -> bool:
+    context: Any = get_current_context()
+    with connected(context) as client:
+        try:
+            return bool(client.jobs.list(namespace=namespace, limit=1).first()["jobs"])
+        except ApiError:  # the command reports its own error, if it has one
+            return True
 
 
 def _map_refs(convert: Callable[[str], str], value: Any) -> Any:

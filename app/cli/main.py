@@ -24,6 +24,7 @@ from typer.main import get_command, get_group
 
 from app.cli.completion import add_completion
 from app.cli.conventions import (
+    with_count_check,
     with_global_options,
     with_home_default,
     with_namespace_option,
@@ -31,6 +32,7 @@ from app.cli.conventions import (
 )
 from app.cli.files import Encoding, remember_encoding
 from app.cli.guidance import GUIDANCE, add_hint, common_commands, examples_of, suggest_commands
+from app.cli.parameter_marks import has_mark, takes_program
 from app.cli.parameters import convert_simple_values, hide_types_of_flags
 from app.cli.session import (
     ApiKey,
@@ -79,7 +81,15 @@ class FeatureCommands(TyperGroup):
         except UsageError as error:
             error.message += suggest_commands(self.prefix, word, self.list_commands(ctx))
             raise
-        return name, command and with_global_options(command, ctx.find_root()), rest
+        if command is None:
+            return name, command, rest
+        command = with_global_options(command, ctx.find_root())
+        has_program = any(has_mark(parameter, takes_program) for parameter in command.params)
+        if has_program and not ctx.resilient_parsing:
+            from app.cli.program_options import check_program_options  # one command needs it
+
+            check_program_options(command, rest)
+        return name, command, rest
 
     def invoke(self, ctx: Any) -> Any:
         try:
@@ -125,7 +135,7 @@ class FeatureCommands(TyperGroup):
                 command.epilog = examples_of(self.prefix + word) or command.epilog
                 add_completion(command)
                 command = with_qualified_jobs(with_home_default(command), self.name or "")
-                return with_namespace_option(command, self.name or "")
+                return with_count_check(with_namespace_option(command, self.name or ""))
         singular = re.sub(r"ies$", "y", cmd_name).removesuffix("s")
         group = self._find(singular)
         return group if isinstance(group, TyperGroup) else None

@@ -10,6 +10,8 @@ from typing import Annotated, Any, Final
 
 import typer
 
+from app.cli.times import local_time, with_local_times
+
 
 class Output(StrEnum):
     """The output formats that the `-o` option accepts."""
@@ -20,7 +22,11 @@ class Output(StrEnum):
 
 
 OutputOption = Annotated[Output, typer.Option("-o", "--output", help="Output format.")]
-CELL_WIDTH_MAX: Final = 60
+EXCERPT_WIDTH: Final = 60
+PADDED_WIDTH_MAX: Final = 150
+"""A longer cell does not widen its column, which would put the other rows far apart."""
+_SENTENCES: Final = frozenset({"reason", "why", "words", "summary", "held"})
+"""The fields that hold a node's own explanations, in which times are made local."""
 
 
 def write(text: str) -> None:
@@ -42,12 +48,15 @@ def show(data: Any, form: Output, table: Iterable[str]) -> None:
 
 
 def rows(
-    items: Sequence[Mapping[str, Any]], columns: Sequence[str], whole: Collection[str] = ()
+    items: Sequence[Mapping[str, Any]],
+    columns: Sequence[str],
+    whole: Collection[str] = (),
+    optional: Sequence[str] | None = None,
 ) -> list[str]:
-    """Format items as a table with a header and aligned columns.
+    """Format items as a table. A column named `a.b` reads the nested field `b` of `a`.
 
-    A column named `a.b` reads the nested field `b` of `a`. Columns listed in `whole` are not
-    truncated.
+    In a narrow terminal, the columns in `whole` are wrapped instead of shortened, and those in
+    `optional` are left out, starting with the first. By default, that is from right to left.
 
     >>> rows([{"name": "x", "run": {"status": None}}], ["name", "run.status"])
     ['NAME  STATUS', 'x     -']
@@ -55,30 +64,68 @@ def rows(
     if not items:
         return ["(none)"]
     head = [column.rpartition(".")[2].upper().replace("_", " ") for column in columns]
-    lines = ([_cell(item, column, column in whole) for column in columns] for item in items)
-    return columns_of([head, *lines])
+    lines = ([_cell(item, column) for column in columns] for item in items)
+
+    def indexes(names: Iterable[str]) -> list[int]:
+        return [columns.index(name) for name in names if name in columns]
+
+    return table_of(
+        [head, *lines],
+        wrapped=indexes(whole),
+        optional=None if optional is None else indexes(optional),
+    )
+
+
+def table_of(
+    lines: Sequence[Sequence[str]],
+    *,
+    wrapped: Collection[int] = (),
+    optional: Sequence[int] | None = None,
+    keeps_times: bool = False,
+) -> list[str]:
+    """Format headings and rows of cells as a table, which fits the terminal if there is one.
+
+    `wrapped` and `optional` are column indexes, as in `table_layout.fitted`.
+    """
+    if not keeps_times:
+        lines = _with_local_cells(lines)
+    if not sys.stdout.isatty():
+        return _aligned(lines)
+    from shutil import get_terminal_size  # scripts need neither
+
+    from app.cli.table_layout import fitted
+
+    return [*fitted(lines, get_terminal_size().columns, wrapped=wrapped, optional=optional)]
 
 
 def columns_of(lines: Sequence[Sequence[str]]) -> list[str]:
-    """Join rows of cells into lines, padding each column to its widest cell."""
-    widths = [max(len(cell) for cell in column) for column in zip(*lines, strict=True)]
-    return [
-        "  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()
-        for line in lines
+    """Align rows of cells that have no headings. Nothing is shortened."""
+    return _aligned(_with_local_cells(lines))
+
+
+def _with_local_cells(lines: Sequence[Sequence[str]]) -> list[list[str]]:
+    return [[*map(local_time, line)] for line in lines]
+
+
+def _aligned(lines: Sequence[Sequence[str]]) -> list[str]:
+    widths = [
+        max((len(cell) for cell in column if len(cell) <= PADDED_WIDTH_MAX), default=0)
+        for column in zip(*lines, strict=True)
     ]
+    return ["  ".join(map(str.ljust, line, widths)).rstrip() for line in lines]
 
 
-def _cell(item: Mapping[str, Any], column: str, is_whole: bool) -> str:
+def _cell(item: Mapping[str, Any], column: str) -> str:
     value: Any = item
     for key in column.split("."):
         value = value.get(key) if isinstance(value, Mapping) else None
     if isinstance(value, list) and all(isinstance(entry, str) for entry in value):
         value = ", ".join(value)
-    return _long(value) if is_whole else cell(value)
+    return with_local_times(cell(value)) if column in _SENTENCES else cell(value)
 
 
 def cell(value: Any) -> str:
-    r"""Format a value as a short, single-line table cell.
+    r"""Format a value as a single-line table cell.
 
     >>> cell(None), cell(True), cell(2 / 3), cell({"a": "b", "c": None}), cell("a\nb")
     ('-', 'yes', '0.666667', 'a=b,c=-', 'a b')
@@ -93,19 +140,25 @@ def cell(value: Any) -> str:
         return f"{value:.0f}" if 1e5 <= abs(value) < 1e21 else f"{value:.6g}"
     if isinstance(value, Mapping):
         value = ",".join(f"{key}={'-' if item is None else item}" for key, item in value.items())
-    text = " ".join(str(value).split())
-    return text if len(text) <= CELL_WIDTH_MAX else text[: CELL_WIDTH_MAX - 1] + "…"
+    return " ".join(str(value).split()) or "-"
+
+
+def excerpt(value: Any, width: int = EXCERPT_WIDTH) -> str:
+    """Format the start of a value, for use in a sentence."""
+    text = cell(value)
+    return text if len(text) <= width else text[: width - 1] + "…"
 
 
 def fields(item: Mapping[str, Any]) -> list[str]:
     """Format one object with one field per line."""
-    return columns_of([[f"{key}:", _long(value)] for key, value in item.items()])
+    return columns_of([[f"{key}:", _field(item, key)] for key in item])
 
 
-def _long(value: Any) -> str:
+def _field(item: Mapping[str, Any], key: str) -> str:
+    value = item[key]
     if isinstance(value, Mapping | list) and value:
         return json.dumps(value, ensure_ascii=False)
-    return cell(value) if not isinstance(value, str) else " ".join(value.split()) or "-"
+    return with_local_times(cell(value)) if key in _SENTENCES else cell(value)
 
 
 def duration_words(nanoseconds: int | None) -> str:

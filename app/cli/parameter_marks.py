@@ -16,6 +16,11 @@ def names_job(value: Any) -> Any:
     return value
 
 
+def takes_program(value: Any) -> Any:
+    """Mark an argument as a program with its own options, which belong after `--`."""
+    return value
+
+
 def has_mark(parameter: Any, *marks: Callable[[Any], Any]) -> bool:
     """Return whether a parameter of a command has one of these marks."""
     return getattr(parameter.callback, "__wrapped__", None) in marks  # Typer wraps callbacks

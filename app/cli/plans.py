@@ -11,6 +11,7 @@ import yaml
 from app.cli.changes import difference_lines
 from app.cli.output import write
 from app.cli.session import print_notice, refuse
+from app.cli.times import local_time
 from app.client.api import ApiClient
 from app.client.saving import apply_plan
 from engine.core.ids import new_request_id
@@ -51,7 +52,7 @@ def plan_lines(plan: Mapping[str, Any]) -> Iterator[str]:
     if preview := plan["preview"]:
         yield f"\n{preview['words']}"
         for fire in preview["next"]:
-            yield f"  {fire['local']}" + (f"  {fire['held']}" if fire["held"] else "")
+            yield f"  {local_time(fire['local'])}" + (f"  {fire['held']}" if fire["held"] else "")
         if preview["clock_change"]:
             yield preview["clock_change"]["words"]
     yield from (impact["words"] for impact in (plan["effect"], plan["cost"]) if impact)

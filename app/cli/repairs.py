@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import math
-import re
 import time
 from collections.abc import Mapping, Sequence
-from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
-from zoneinfo import ZoneInfo
 
 import typer
 
 from app.cli.output import Output, rows, show
 from app.cli.session import confirm
+from app.cli.times import local_time, with_local_times
 from engine.core.english import abridged_list, counted
 
 if TYPE_CHECKING:
@@ -22,7 +20,6 @@ if TYPE_CHECKING:
 
 POLL_S: Final = 0.5
 SHOWN_MAX: Final = 200
-_UPSTREAM_TIME: Final = re.compile(r"(?<= of )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 _UNFINISHED: Final = ("waiting", "running")
 
 
@@ -124,33 +121,22 @@ def _omitted(items: Sequence[object]) -> list[str]:
 
 
 def work_table(works: Sequence[Mapping[str, Any]], *columns: str) -> list[str]:
-    """Format work with its local date and time, and those other columns that have any value."""
+    """Format work with its date and fire time, and those other columns that have any value."""
     used = [column for column in columns if any(work.get(column) for work in works)]
     lines = [
         {
             **work,
-            "time": _local_time(work),
+            "time": work["scheduled_time"],
             "inputs": work.get("inputs") or "",
-            "reason": _local_reason(work),
         }
         for work in works
     ]
-    return rows(lines, ["date", "time", "job", *used], whole=["job", "reason"])
-
-
-def _local_time(work: Mapping[str, Any]) -> str:
-    moment = datetime.fromisoformat(work["scheduled_time"])
-    return f"{moment.astimezone(ZoneInfo(work['timezone'])):%H:%M:%S %Z}"
-
-
-def _local_reason(work: Mapping[str, Any]) -> str:
-    """Return the reason of some work, with the fire times of its dependencies in its time zone."""
-
-    def local(match: re.Match[str]) -> str:
-        moment = datetime.fromisoformat(match[0]).astimezone(ZoneInfo(work["timezone"]))
-        return f"{moment:%Y-%m-%d %H:%M:%S %Z}"
-
-    return _UPSTREAM_TIME.sub(local, work["reason"])
+    return rows(
+        lines,
+        ["date", "time", "job", *used],
+        whole=["reason"],
+        optional=["fires", "inputs", "time", "execution_id"],
+    )
 
 
 def summary(data: types.RepairDetail) -> str:
@@ -167,9 +153,11 @@ def follow_repair(
         data = client.repairs.read(identity)
         for item in data["items"] if output is Output.TABLE else ():
             details = "  ".join(
-                filter(None, (item["state"], item["execution_id"], _local_reason(item)))
+                filter(
+                    None, (item["state"], item["execution_id"], with_local_times(item["reason"]))
+                )
             )
-            line = f"{item['date']}  {_local_time(item)}  {item['job']}  {details}"
+            line = f"{item['date']}  {local_time(item['scheduled_time'])}  {item['job']}  {details}"
             is_held = item["reason"] and (item["execution_id"] or "running" not in data["counts"])
             if line not in printed and (is_held or item["state"] not in _UNFINISHED):
                 printed.add(line)

@@ -29,8 +29,10 @@ def format_time(moment: datetime, zone: tzinfo | None = None) -> str:
     return f"{local:%Y-%m-%d %H:%M:%S} {name if name.isalpha() else local.strftime('%z')}"
 
 
-def local_time(text: str) -> str:
+def local_time(text: str | None) -> str:
     """Format an RFC 3339 time for people. Any other text is returned as it is."""
+    if text is None:
+        return "-"
     try:
         return format_time(datetime.fromisoformat(text)) if _RFC_3339.fullmatch(text) else text
     except (ValueError, OverflowError):

@@ -14,3 +14,16 @@ def target_options(job: Mapping[str, Any]) -> Mapping[str, Any]:
 def host_of(job: Mapping[str, Any]) -> str:
     """Return the label `host` of a command's worker, or ""."""
     return str((target_options(job).get("labels") or {}).get("host", ""))
+
+
+def action_of(job: Mapping[str, Any]) -> str:
+    """Return a job's command or URL, or else the type of its target, such as `workflow`."""
+    options = target_options(job)
+    target_type = (job.get("dispatch") or {}).get("type", "")
+    return str(options.get("run") or options.get("url") or options.get("connection") or target_type)
+
+
+def action_summary(job: Mapping[str, Any]) -> str:
+    """Return `action_of` for a table, in which the lines of a script would look like one."""
+    lines = action_of(job).splitlines()
+    return f"a script of {len(lines)} lines" if len(lines) > 1 else "".join(lines)

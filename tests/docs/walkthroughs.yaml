@@ -183,7 +183,7 @@ scheduling/dependencies:
   setup: job default/extract && job billing/close
 scheduling/pauses:
   setup: job default/nightly-backup
-  replace: {pau_0f3c...: $(last 'pau_\w+'), "2027-03-27": $(date -d tomorrow +%F)}
+  replace: {"2027-03-27": $(date -d tomorrow +%F)}
 scheduling/periods:
   setup: job default/hourly-load
   settings: {dispatcher: {commands: {modes: [host]}}}

@@ -8,7 +8,7 @@ import typer
 
 from app.cli.home import home_namespace
 from app.cli.logins import save_session
-from app.cli.output import Output, OutputOption, columns_of, show, write
+from app.cli.output import Output, OutputOption, show, table_of, write
 from app.cli.session import REFUSED, connected, refuse
 from app.features.access.login_cli import read_password
 
@@ -36,7 +36,7 @@ def whoami(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     rows = [
         [permission, _format_scope(scope)] for permission, scope in identity["permissions"].items()
     ]
-    show(identity, output, [identity["name"], *columns_of([["PERMISSION", "WHERE"], *rows])])
+    show(identity, output, [identity["name"], *table_of([["PERMISSION", "WHERE"], *rows])])
 
 
 @app.command("can-i")

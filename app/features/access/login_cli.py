@@ -11,6 +11,7 @@ from app.cli.logins import delete_session, save_default_url, save_session
 from app.cli.output import write
 from app.cli.session import connected, print_notice
 from app.cli.sso import log_in
+from app.cli.times import local_time
 from app.client.errors import ApiError
 from app.config.environment import has_browser
 
@@ -59,7 +60,7 @@ def login(
         )
     urls = ",".join(client.nodes)
     save_session(urls, session)
-    write(f"{session['user']} is logged in at {urls} until {session['expires_at']}")
+    write(f"{session['user']} is logged in at {urls} until {local_time(session['expires_at'])}")
     if as_default:
         save_default_url(urls)
     elif url and urls != usual.rstrip("/"):

@@ -11,7 +11,7 @@ import typer
 from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, ListFormat, Listing, list_command
 from app.cli.options import JobsInNamespace
-from app.cli.output import Output, OutputOption, columns_of, show, write
+from app.cli.output import Output, OutputOption, show, table_of, write
 from app.cli.session import connected
 from app.client.errors import ApiError
 
@@ -165,7 +165,7 @@ def _precision_lines(title: str, summaries: Sequence[types.FeedbackSummary]) -> 
         ]
         for row in summaries
     ]
-    return columns_of([[title, "REPORTED", "FALSE POSITIVES", "EXPECTED", "PRECISION"], *table])
+    return table_of([[title, "REPORTED", "FALSE POSITIVES", "EXPECTED", "PRECISION"], *table])
 
 
 def _subject(finding: types.Finding) -> str:

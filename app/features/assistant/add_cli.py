@@ -17,14 +17,13 @@ from app.cli.home import home_namespace
 from app.cli.local_host import local_host
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, show
-from app.cli.parameter_marks import names_resource
+from app.cli.parameter_marks import names_resource, takes_program
+from app.cli.schedules import SCHEDULE, schedule_fields
 from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning, refuse
+from app.cli.times import local_time
+from app.client.job_targets import action_of
 from app.config.environment import timezone_variable
 from app.config.machine import machine_timezone
-from engine.core.clock import SystemClock
-from engine.timing.schedule_grammar.parsing import UnclearPhrase
-from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
-from engine.timing.schedule_words import EXPRESSION, on_24_hour_clock
 
 
 def add(
@@ -35,12 +34,18 @@ def add(
     schedule: Annotated[
         str,
         typer.Option(
-            "--schedule", "-s", help='A cron expression, or words such as "every weekday at 7:30".'
+            "--schedule",
+            "-s",
+            help='A cron expression, or words such as "every weekday at 7:30".',
+            **SCHEDULE,
         ),
     ],
     command: Annotated[
         list[str] | None,
-        typer.Argument(help="After --, a program with its arguments, or a shell line in quotes."),
+        typer.Argument(
+            help="After --, a program with its arguments, or a shell line in quotes.",
+            callback=takes_program,
+        ),
     ] = None,
     url: Annotated[str, typer.Option(help="Call this URL instead of running a command.")] = "",
     host: Annotated[
@@ -112,7 +117,11 @@ def add(
             for warning in command_warnings(run, directory, variables, is_here=is_here):
                 print_warning(warning)
         document: Any = {
-            key: value for key, value in (fields | _timing(schedule, zone)).items() if value
+            key: value
+            for key, value in (
+                fields | {"timezone": zone} | schedule_fields(schedule, zone)
+            ).items()
+            if value
         }
         pack_code(client, [FileDocument(document, "--code")], dry_run=dry_run)
         job: Any = client.jobs.create(document, dry_run=dry_run)
@@ -120,7 +129,9 @@ def add(
     verb = "would be added" if dry_run else "added"
     verb += f" on {host or 'the leader'}" if command else ""
     lines = [f"{job['namespace']}/{job['name']} {verb}: {timing['words']}"]
-    show(job, output, lines + [f"next run: {fire['local']}" for fire in timing["next"][:1]])
+    lines.append(f"{'command' if command else 'url'}: {action_of(job)}")
+    lines += [f"next run: {local_time(fire['local'])}" for fire in timing["next"][:1]]
+    show(job, output, lines)
 
 
 def _variables(assignments: Iterable[str]) -> dict[str, str]:
@@ -132,29 +143,3 @@ def _variables(assignments: Iterable[str]) -> dict[str, str]:
 
 def _is_local(url: str) -> bool:
     return urlsplit(url).hostname in ("127.0.0.1", "::1", "localhost")
-
-
-def _timing(text: str, zone: str) -> dict[str, str]:
-    """Return the job fields for a schedule in words. The node checks a cron expression."""
-    if EXPRESSION.match(text):
-        return {"schedule": text, "timezone": zone}
-    try:
-        parsed = parse_schedule_phrase(on_24_hour_clock(text), zone, SystemClock().now_us())
-    except UnclearPhrase as error:
-        choices = f" Write one of: {', '.join(error.choices)}" if error.choices else ""
-        refuse(f"--schedule: {error.question}{choices}", WRONG_USAGE)
-    if parsed.task:
-        refuse(f"--schedule: {parsed.task!r} is not part of a schedule; remove it", WRONG_USAGE)
-    if parsed.holidays is not None:
-        refuse(
-            "--schedule: holidays need a calendar; leave them out, and set the job's calendar",
-            WRONG_USAGE,
-        )
-    for note in parsed.notes:
-        print_notice(note)
-    return {
-        "schedule": parsed.schedule,
-        "timezone": parsed.timezone or zone,
-        "starts_at": parsed.starts_at,
-        "ends_at": parsed.ends_at,
-    }

@@ -13,6 +13,7 @@ from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
 from app.cli.session import REFUSED, connected, print_notice, print_warning, refuse
+from app.cli.times import local_time, with_local_times
 from app.client.api import ApiClient
 from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
@@ -182,14 +183,15 @@ def _fix_lines(diagnosis: types.Repairs) -> Iterator[str]:
     yield from _error_lines(diagnosis)
     if since := diagnosis.get("succeeded_since"):
         runs = counted(since["count"], "run has", "runs have")
-        yield f"{runs} succeeded since the latest failure, most recently at {since['ended_at']}"
+        latest = local_time(since["ended_at"])
+        yield f"{runs} succeeded since the latest failure, most recently at {latest}"
     if shift := diagnosis.get("level_shift"):
         yield f"its {shift}"
     if not diagnosis["suggestions"]:
         why = ": no troubleshooting rule matches" if diagnosis["failures"] else ""
         yield f"no fixes to suggest{why}"
     for number, suggestion in enumerate(diagnosis["suggestions"], 1):
-        yield f"{number}. {suggestion['title']}: {suggestion['description']}"
+        yield f"{number}. {suggestion['title']}: {with_local_times(suggestion['description'])}"
         if suggestion["change"]:
             yield f"   chronosctl job troubleshoot {diagnosis['job']} --fix {number}"
         if suggestion["rollback_to"]:

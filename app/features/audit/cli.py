@@ -13,7 +13,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
-from app.cli.times import PAST_TIME
+from app.cli.times import PAST_TIME, local_time
 from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.audit.client import export_lines
@@ -310,7 +310,8 @@ def _lines(state: types.AuditState) -> Iterator[str]:
     signed = state["head"]
     yield count_records(state["size"])
     if signed:
-        yield f"{signed['size']:,} signed at {signed['signed_at']} by {signed['fingerprint']}"
+        signed_at = local_time(signed["signed_at"])
+        yield f"{signed['size']:,} signed at {signed_at} by {signed['fingerprint']}"
 
 
 app.command()(erase)

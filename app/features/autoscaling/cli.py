@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, columns_of, rows, show
+from app.cli.output import Output, OutputOption, rows, show, table_of
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import add_status, commands_of
 from app.cli.session import connected
@@ -78,7 +78,7 @@ def plan(
         *_missing_history(capacity["unlearned"]),
         *_level_shifts(capacity.get("shifted", 0)),
         "",
-        *columns_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, capacity["hours"])]),
+        *table_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, capacity["hours"])]),
     ]
     show(capacity, output, lines)
 

@@ -14,6 +14,7 @@ from app.cli.documents import FileDocument, reference
 from app.cli.files import read_objects
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
+from app.cli.times import local_time
 from app.client.api import ApiClient
 
 if TYPE_CHECKING:
@@ -142,7 +143,7 @@ def _comparison_lines(data: types.Canary) -> Iterator[str]:
         return
     yield (
         f"version {data['new']['version']} takes {data['percent']} %, "
-        f"step {data['step']} of {len(data['steps'])}, tried since {data['started_at']}"
+        f"step {data['step']} of {len(data['steps'])}, tried since {local_time(data['started_at'])}"
     )
     sides = [
         {

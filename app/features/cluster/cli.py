@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
+from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import connected, manual_hint, refuse
+from app.cli.times import local_time, with_local_times
 from engine.core.alarms import AlarmCode
 
 if TYPE_CHECKING:
@@ -38,9 +39,8 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     if dispatch := data.get("dispatch"):  # nodes on earlier releases omit this field
         plain["dispatch"] = _dispatch_summary(dispatch)
     plain["history"] = data["history"]["fault"] or _history_summary(data["history"])
-    nodes = [node | {"clock": _clock(node)} for node in data["nodes"]]
-    # The last column is added separately, because `rows` truncates long cells.
-    table = columns_of([*zip(rows(nodes, COLUMNS), ["TASKS", *map(_tasks, nodes)], strict=True)])
+    nodes = [node | {"clock": _clock(node), "tasks": _tasks(node)} for node in data["nodes"]]
+    table = rows(nodes, (*COLUMNS, "tasks"), whole=["tasks"])
     progress = [
         f"{node['node_id']} is {node['progress']}" for node in nodes if node.get("progress")
     ]
@@ -65,7 +65,7 @@ def _history_summary(history: types.HistoryStatus) -> str:
     """Summarize the history's row count, oldest date and retention rules."""
     summary = f"{history['rows']} rows"
     if oldest := history.get("oldest"):
-        summary += f" since {oldest[:10]}"
+        summary += f" since {local_time(oldest)}"
     if history.get("retention"):  # nodes on earlier releases omit this field
         summary += f"; kept: {', '.join(history['retention'])}"
     return summary
@@ -82,7 +82,7 @@ def _dispatch_summary(dispatch: types.DispatchStatus) -> str:
 def _alarm_lines(status: types.ClusterStatus) -> Iterator[str]:
     """Yield each alarm, followed by the command that shows the manual's section about it."""
     for message, topic in _alarms(status):
-        yield message
+        yield with_local_times(message)
         yield f"  {manual_hint(topic)}"
 
 
@@ -98,7 +98,10 @@ def _alarms(status: types.ClusterStatus) -> Iterator[tuple[str, str]]:
         )
     for step in status.get("clock_steps", []):
         jump = f"the clock jumped by {step['seconds']:+g} s"
-        yield f"{jump} while this node was leader, at {step['at']}", AlarmCode.CLOCK_JUMPED.topic
+        yield (
+            f"{jump} while this node was leader, at {local_time(step['at'])}",
+            AlarmCode.CLOCK_JUMPED.topic,
+        )
 
 
 @app.command()

@@ -14,8 +14,9 @@ from analytics.charts.units import dollars
 from app.cli.files import encoding, opened
 from app.cli.listing import Listing, list_command
 from app.cli.options import OutputFile
-from app.cli.output import Output, OutputOption, columns_of, rows, show, write
+from app.cli.output import Output, OutputOption, columns_of, rows, show, table_of, write
 from app.cli.session import connected
+from app.cli.times import format_time
 from app.formats.cloud_bills import read_bill
 from app.formats.spelled import Spelling
 from engine.core.english import counted
@@ -81,7 +82,7 @@ def why(
     if result["others"]["count"]:
         others = result["others"]
         table.append([dollars(others["change"], signed=True), f"{others['count']:,} others", ""])
-    show(result, output, [first, *columns_of([["CHANGE", "JOB", "WHY"], *table])])
+    show(result, output, [first, *table_of([["CHANGE", "JOB", "WHY"], *table])])
 
 
 @app.command("by")
@@ -108,7 +109,7 @@ def by_group(
         for entry in report["entries"]
     ]
     total = [dollars(report["total_cost"]), "", "", "together"]
-    show(report, output, columns_of([["COST", "SHARE", "RUNS", group.upper()], *table, total]))
+    show(report, output, table_of([["COST", "SHARE", "RUNS", group.upper()], *table, total]))
 
 
 @app.command("budgets")
@@ -127,7 +128,7 @@ def _savings_table(savings: list[Any]) -> list[str]:
         [dollars(saving["saves"]), job_label(saving), saving["words"], saving["tested"]]
         for saving in savings
     ]
-    return columns_of([["SAVES", "JOB", "HOW", "TEST"], *table])
+    return table_of([["SAVES", "JOB", "HOW", "TEST"], *table])
 
 
 @app.command("savings")
@@ -207,7 +208,7 @@ def calibrate(
             since=charge.since.isoformat(),
             until=charge.until.isoformat(),
         )
-        days = f"{charge.since:%Y-%m-%d %H:%M} to {charge.until:%Y-%m-%d %H:%M} UTC"
+        days = f"{format_time(charge.since)} to {format_time(charge.until)}"
         write(f"{days}: {calibration['words']}.")
         discount = calibration["suggested_discount"]
         if discount is None:

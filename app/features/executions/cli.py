@@ -22,7 +22,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.options import RunArgument, RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
 from app.cli.session import connected, for_each
-from app.cli.times import PAST_TIME
+from app.cli.times import PAST_TIME, local_time
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.code_words import code_words
 from app.client.run_summary import (
@@ -48,6 +48,9 @@ execution_app = typer.Typer(
 COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
     *("scheduled_time", "for_date", "took", "attempts", "node_id", "cause"),
+)
+_OPTIONAL_COLUMNS: Final = (
+    *("node_id", "attempts", "trigger", "took", "for_date", "namespace", "cause"),
 )
 _SHOWN_SEPARATELY: Final = frozenset(
     {"attempts_detail", "response", "warnings", "metrics"}
@@ -89,7 +92,7 @@ def list_executions(
 def _list_table(runs: Sequence[Mapping[str, Any]]) -> list[str]:
     has_dates = any("date" in run for run in runs)
     columns = [name for name in COLUMNS if has_dates or name != "for_date"]
-    return rows([*map(_list_row, runs)], columns)
+    return rows([*map(_list_row, runs)], columns, optional=_OPTIONAL_COLUMNS)
 
 
 def _list_row(run: Mapping[str, Any]) -> dict[str, Any]:
@@ -113,7 +116,7 @@ def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
     plain["duration"] = duration_words(execution["duration"])
     plain.pop("progress", None)
     if progress := execution.get("progress"):
-        ends = f", ends about {progress['ends_at']}" if progress["ends_at"] else ""
+        ends = f", ends about {local_time(progress['ends_at'])}" if progress["ends_at"] else ""
         plain["progress"] = f"{progress_words(progress)}{ends}"
     if code := execution.get("code"):
         plain["code"] = code_words(code).removeprefix("code ")

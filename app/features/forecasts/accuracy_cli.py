@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, columns_of, show
+from app.cli.output import Output, OutputOption, show, table_of
 from app.cli.parameter_marks import names_job
 from app.cli.session import connected
 
@@ -57,5 +57,5 @@ def _lines(result: types.ForecastAccuracy) -> list[str]:
         f"values, and the mean error was {result['mean_error'] / size:.1f}",
         f"the forecasts are {result['method']}",
         "",
-        *columns_of([["AT", "ACTUAL", "EXPECTED", "LOW", "HIGH"], *table]),
+        *table_of([["AT", "ACTUAL", "EXPECTED", "LOW", "HIGH"], *table]),
     ]

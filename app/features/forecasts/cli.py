@@ -10,10 +10,10 @@ import typer
 from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.options import JobsInNamespace
-from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
+from app.cli.output import Output, OutputOption, fields, rows, show, table_of, write
 from app.cli.parameter_marks import names_job
 from app.cli.session import connected
-from app.cli.times import END_TIME, PAST_TIME, START_TIME
+from app.cli.times import END_TIME, PAST_TIME, START_TIME, local_time, with_local_times
 from engine.core.english import abridged_list
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ def _points(points: Sequence[types.ForecastPoint], unit: float) -> list[str]:
         ]
         for point in points
     ]
-    return columns_of([["AT", "EXPECTED", "LOW", "HIGH"], *lines])
+    return table_of([["AT", "EXPECTED", "LOW", "HIGH"], *lines])
 
 
 def risk(context: typer.Context, job: Job = None, output: OutputOption = Output.TABLE) -> None:
@@ -94,7 +94,7 @@ def risk(context: typer.Context, job: Job = None, output: OutputOption = Output.
 
 
 def _risk_lines(risks: Sequence[types.JobRisk]) -> list[str]:
-    return columns_of([["RISK", "BASE", "OF", "JOB", "NEXT RUN", "WHY"], *map(_risk_row, risks)])
+    return table_of([["RISK", "BASE", "OF", "JOB", "NEXT RUN", "WHY"], *map(_risk_row, risks)])
 
 
 def _risk_row(prediction: types.JobRisk) -> list[str]:
@@ -172,21 +172,22 @@ def batch(
     lines = [f"{result['jobs']} jobs, {result['fires']} fires: {result['why']}"]
     has_finished = result.get("finished", False)
     if has_finished:
-        lines += [f"finished at {result['p50']}"]
+        lines += [f"finished at {local_time(result['p50'])}"]
     elif result["p50"]:
-        lines += [f"done by {result['p50']} in 50% of simulations, and by {result['p90']} in 90%"]
+        p50, p90 = local_time(result["p50"]), local_time(result["p90"])
+        lines += [f"done by {p50} in 50% of simulations, and by {p90} in 90%"]
         if earliest := result.get("p5"):
-            lines += [f"90% interval: {earliest} to {result.get('p95')}"]
+            lines += [with_local_times(f"90% interval: {earliest} to {result.get('p95')}")]
     warnings = [
         *(f"{_full_name(job)} has too few runs for a forecast" for job in result["unknown"]),
         *(f"{_full_name(job)} {job['summary']}" for job in result.get("warnings", ())),
     ]
     caveat = ", but see the warnings" if warnings else ""
     if has_finished and result["by_share"] is not None:
-        deadline = f"the deadline of {result['by']}"
+        deadline = f"the deadline of {local_time(result['by'])}"
         lines += [f"met {deadline}{caveat}" if result["by_share"] else f"missed {deadline}"]
     elif result["by_share"] is not None:
-        lines += [f"done by {result['by']} in {result['by_share']:.0%} of them{caveat}"]
+        lines += [f"done by {local_time(result['by'])} in {result['by_share']:.0%} of them{caveat}"]
     lines += [f"warning: {warning}" for warning in warnings]
     lines += [
         f"{entry['job_name']} ended last"
@@ -202,7 +203,7 @@ def batch(
         lines += [f"left out, as they run all day long: {_names(left_out)} (--all-day)"]
     if ends := result.get("ends"):
         table = [["JOB", "BEGINS", "OVER (HALF)", "OVER (9 OF 10)", "STAGE"], *map(_end_row, ends)]
-        lines += ["", *columns_of(table)]
+        lines += ["", *table_of(table)]
     show(result, output, lines)
 
 
@@ -211,8 +212,7 @@ def _names(jobs: Sequence[types.ForecastJob]) -> str:
 
 
 def _end_row(job: types.BatchJobEnd) -> list[str]:
-    times = [at[:19] + "Z" for at in (job["begins"], job["p50"], job["p90"])]
-    return [_full_name(job), *times, job.get("stage", "-")]
+    return [_full_name(job), job["begins"], job["p50"], job["p90"], job.get("stage", "-")]
 
 
 def _full_name(job: types.ForecastJob) -> str:
@@ -272,4 +272,5 @@ def train(context: typer.Context, job: Job = None) -> None:
     """Ask the leader to train the forecast models of a JOB, or all models, now."""
     with connected(context) as client:
         request = client.models.train({"job": job})
-    write(f"training requested at {request['requested_at']}; see chronosctl insight model list")
+    requested_at = local_time(request["requested_at"])
+    write(f"training requested at {requested_at}; see chronosctl insight model list")

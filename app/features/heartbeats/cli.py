@@ -78,7 +78,7 @@ def watch(
         }
         job = client.jobs.create(document)
         address = urljoin(client.url, job["ping"] or "")
-    first = local_time(job["next_run"] or "no time")
+    first = local_time(job["next_run"])
     expected = f"{job['namespace']}/{job['name']} expects its first ping at {first}."
     if not job["ping"]:
         show(job, output, (f"{expected} Its ping URL is shown to users who may run or edit it.",))

@@ -22,6 +22,11 @@ FEATURE = Feature(
     public_paths=("/internal/slot-wait",),
     commands=(
         Command("job", "cli:app", Heading.OPERATE),
+        Command("job run", "run_cli:trigger", aliases=("job trigger",)),
+        Command("job next", "schedules_cli:next_runs"),
+        Command("job explain", "schedules_cli:explain"),
+        Command("job statistics", "statistics_cli:statistics"),
+        Command("job anomalies", "statistics_cli:anomalies"),
         Command("status", "status_cli:status", Heading.OPERATE),
         Command("job bulk", "bulk_cli:app", aliases=("bulk",)),
     ),

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import compress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
-from app.cli.conventions import JOB
 from app.cli.documents import read_jobs, reference
 from app.cli.listing import Listing, list_command
 from app.cli.options import (
@@ -19,14 +18,18 @@ from app.cli.options import (
     JobArgument,
     JobsInNamespace,
     JobsOnHost,
-    Wait,
 )
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.parameter_marks import names_job
+from app.cli.schedules import schedule_fields
 from app.cli.session import REFUSED, connected, for_each, print_notice
-from app.cli.times import END_TIME, START_TIME, WORK_DATE
-from app.client.job_targets import host_of
-from engine.core.english import SHORT_WEEKDAYS
+from app.cli.times import (
+    Direction,
+    as_rfc3339,
+    local_time,
+    with_local_times,
+)
+from app.client.job_targets import action_summary, host_of
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -37,13 +40,11 @@ COLUMNS: Final = (
     *("namespace", "name", "enabled", "schedule", "timezone"),
     *("health", "next_run", "last_run", "last_status", "id"),
 )
-WEEKDAYS: Final = tuple(day.title() for day in SHORT_WEEKDAYS)
-WEEK_COLUMNS: Final = (
-    *("at", "runs", "failed", "duration_mean_ms", "duration_deviation_ms", "duration_max_ms"),
-    *("lateness_mean_ms", "lateness_max_ms"),
+OPTIONAL_COLUMNS: Final = (
+    *("id", "enabled", "last_status", "timezone", "last_run", "host", "next_run", "health"),
+    "command",
 )
-
-ANOMALY_COLUMNS: Final = ("scheduled_time", "value", "expected", "low", "high", "execution_id")
+"""The columns that a narrow terminal leaves out, the least important first."""
 
 File = Annotated[
     Path,
@@ -111,7 +112,8 @@ def list_jobs(
 
 def _table(jobs: list[Any]) -> list[str]:
     columns = (*COLUMNS, "host") if any(map(host_of, jobs)) else COLUMNS
-    return rows([job | {"host": host_of(job) or None} for job in jobs], columns)
+    shown = [job | {"host": host_of(job) or None, "command": action_summary(job)} for job in jobs]
+    return rows(shown, (*columns, "command"), optional=OPTIONAL_COLUMNS)
 
 
 @app.command()
@@ -208,14 +210,14 @@ def set_fields(
 ) -> None:
     """Change some fields of a job and leave the others unchanged.
 
-    For example: timeout=2m tags.team=data calendar=null
+    For example: timeout=2m tags.team=data calendar=null schedule="daily at 3am"
     """
     from app.cli.assignments import patch_of
     from app.cli.differences import difference
 
     with connected(context) as client:
         before = client.jobs.read(ref)
-        patch = cast("types.JobDocumentPatch", patch_of(assignments))
+        patch = cast("types.JobDocumentPatch", _with_typed_timing(patch_of(assignments), before))
         after = client.jobs.patch(ref, patch, comment=comment or None, dry_run=dry_run)
     if after["version"] == before["version"]:
         write(f"{reference(after)} unchanged")
@@ -224,7 +226,20 @@ def set_fields(
     for line in difference(reference(after), before, after, ("before", "after"), if_equal):
         write(line)
     if effect := after.get("effect"):
-        write(f"{effect['words']}.")
+        write(with_local_times(f"{effect['words']}."))
+
+
+def _with_typed_timing(patch: dict[str, Any], job: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a patch in which a schedule and its bounds are converted to their stored form."""
+    bounds: dict[str, Direction] = {"starts_at": "start", "ends_at": "end"}
+    for name, direction in bounds.items():
+        if isinstance(patch.get(name), str):
+            patch = patch | {name: as_rfc3339(patch[name], direction=direction)}
+    if not isinstance(text := patch.get("schedule"), str):
+        return patch
+    timing = schedule_fields(text, str(patch.get("timezone") or job["timezone"]), job["schedule"])
+    needs_default_dialect = timing["schedule"] != text and job.get("dialect", "debian") != "debian"
+    return patch | timing | ({"dialect": None} if needs_default_dialect else {})
 
 
 @app.command()
@@ -240,7 +255,7 @@ def diff(context: typer.Context, file: File, namespace: DocumentNamespace = None
         for planned in preview_jobs(client, [*changed]):
             write("\n".join(difference(planned["job"], planned["before"], planned["after"] or {})))
             for impact in filter(None, (planned["effect"], planned.get("cost"))):
-                write(f"{impact['words']}.")
+                write(with_local_times(f"{impact['words']}."))
     exit_if_changed(context, results, REFUSED)
 
 
@@ -257,7 +272,7 @@ def enable(context: typer.Context, refs: Jobs) -> None:
 
     def enable_job(ref: str) -> str:
         job = client.jobs.enable(ref)
-        return f"{reference(job)} enabled, next run {job['next_run'] or 'never'}"
+        return f"{reference(job)} enabled, next run {local_time(job['next_run'] or 'never')}"
 
     with connected(context) as client:
         for_each(refs, enable_job)
@@ -282,248 +297,6 @@ def disable(context: typer.Context, refs: Jobs) -> None:
     """Disable jobs. Running attempts finish, and pending retries are cancelled."""
     with connected(context) as client:
         for_each(refs, lambda ref: f"{reference(client.jobs.disable(ref))} disabled")
-
-
-@app.command("run")
-@app.command(hidden=True)
-def trigger(
-    context: typer.Context,
-    ref: JobArgument,
-    wait: Wait = None,
-    inputs: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--input", "-i", metavar="NAME=VALUE", help="Input value for the job's request."
-        ),
-    ] = None,
-    date: Annotated[
-        str,
-        typer.Option(
-            help="Run this day's work, with the upstream results of that day.", **WORK_DATE
-        ),
-    ] = "",
-    version: Annotated[
-        int, typer.Option(help="The job version to run, if the job has a canary in progress.")
-    ] = 0,
-    output: OutputOption = Output.TABLE,
-) -> None:
-    """Run a job now or for a date. With --wait, exits with code 1 unless it succeeds in time."""
-    from app.cli.waiting import can_poll, exit_unless_successful, latest_state, wait_seconds
-
-    seconds = wait_seconds(wait)
-    if date:
-        if inputs or version:
-            reason = "runs a day as it was scheduled, so it takes no --input or --version"
-            raise typer.BadParameter(reason, param_hint="--date")
-        _run_date(context, ref, date, output, wait_s=seconds or 0)
-        return
-    with connected(context) as client:
-        body: types.RunInputs | None = None
-        if inputs:
-            from app.cli.run_inputs import inputs_of  # few runs have inputs
-
-            body = {"inputs": inputs_of(inputs, lambda: client.jobs.read(ref))}
-        polls = bool(seconds) and can_poll(client, ref)
-        node_wait = None if polls else wait or None
-        run = client.jobs.trigger(ref, body, wait=node_wait, version=version or None)
-        if polls:
-            run = latest_state(client, run, seconds)
-    show(run, output, [f"{run['id']} {run['status']}"])
-    if wait is not None:
-        exit_unless_successful(context, run)
-
-
-def _run_date(
-    context: typer.Context, ref: str, date: str, output: Output, *, wait_s: float
-) -> None:
-    from app.cli.repairs import run_repair  # few runs have a date
-
-    request: types.RepairRequest = {
-        "selection": [{"job": ref, "at": date}],
-        "which": "all",
-        "needs_work": True,
-    }
-    with connected(context) as client:
-        run_repair(client, request, output, asks=False, wait_s=wait_s)
-
-
-@app.command("next")
-def next_runs(
-    context: typer.Context,
-    ref: JobArgument,
-    count: Annotated[int, typer.Option(help="Number of upcoming fire times to show.")] = 10,
-    past: Annotated[int, typer.Option(help="Number of past fire times to show as well.")] = 0,
-    output: OutputOption = Output.TABLE,
-) -> None:
-    """Show a job's upcoming fire times, in UTC and in the job's time zone."""
-    with connected(context) as client:
-        data = client.jobs.next_fires(ref, count=count, past=past or None)
-    show(data, output, [*_timing(data), *(f"passed: {fire}" for fire in data.get("past", []))])
-
-
-@app.command()
-def explain(
-    context: typer.Context,
-    schedule: Annotated[
-        str,
-        typer.Argument(help='The schedule to explain, such as "25 2 * * 1-5" or "@every 90s".'),
-    ],
-    timezone: Annotated[
-        str, typer.Option(help="Time zone in which the schedule is evaluated.")
-    ] = "UTC",
-    dialect: Annotated[
-        str, typer.Option(help="Cron dialect: debian, quartz, robfig, kubernetes or aws.")
-    ] = "debian",
-    dst: Annotated[
-        str,
-        typer.Option(
-            help="How to handle daylight saving time changes: debian, skip, shift or both."
-        ),
-    ] = "debian",
-    starts_at: Annotated[
-        str, typer.Option(help="The schedule does not fire before this time.", **START_TIME)
-    ] = "",
-    ends_at: Annotated[
-        str, typer.Option(help="The schedule does not fire at or after this time.", **END_TIME)
-    ] = "",
-    calendar: Annotated[
-        str, typer.Option(help="Business calendar that the schedule follows.")
-    ] = "",
-    on_closed: Annotated[
-        str,
-        typer.Option(
-            help="Action if the business calendar is closed at a fire time: skip, next or previous."
-        ),
-    ] = "skip",
-    window: Annotated[
-        str, typer.Option(help="Start window: runs start up to this long after their fire time.")
-    ] = "0s",
-    window_start: Annotated[
-        str,
-        typer.Option(help="When a run starts within its start window: drawn (at random) or fixed."),
-    ] = "drawn",
-    job: Annotated[
-        str,
-        typer.Option(
-            "--for", metavar=JOB, help="Show what the schedule would change for this job."
-        ),
-    ] = "",
-    count: Annotated[int, typer.Option(help="Number of upcoming fire times to show.")] = 5,
-    output: OutputOption = Output.TABLE,
-) -> None:
-    """Describe a schedule in words and list its upcoming fire times.
-
-    Also shows how the next daylight saving time change affects it.
-    """
-    with connected(context) as client:
-        data = client.preview_schedule(
-            schedule=schedule,
-            timezone=timezone or None,
-            dialect=dialect or None,
-            dst=dst or None,
-            starts_at=starts_at or None,
-            ends_at=ends_at or None,
-            calendar=calendar or None,
-            on_closed=on_closed or None,
-            window=window or None,
-            window_start=window_start or None,
-            job=job or None,
-            count=count,
-        )
-    lines = list(_timing(data))
-    if effect := data.get("effect"):
-        lines.append(f"{effect['words']}.")
-    show(data, output, lines)
-
-
-def _timing(data: types.NextFires | types.Preview) -> Iterator[str]:
-    yield data["words"]
-    columns = ["utc", "local"]
-    columns += ["start"] * any(fire["start"] not in (None, fire["utc"]) for fire in data["next"])
-    columns += ["held"] * any(fire.get("held") for fire in data["next"])
-    yield from rows(data["next"], columns)
-    if change := data["clock_change"]:
-        yield change["words"]
-
-
-@app.command()
-def statistics(
-    context: typer.Context, ref: JobArgument, output: OutputOption = Output.TABLE
-) -> None:
-    """Show statistics of a job's runs: totals, by hour of the week, and trend."""
-    with connected(context) as client:
-        data = client.jobs.read_statistics(ref)
-    quantiles = [
-        {"of": "duration, ms", **data["duration_ms"]},
-        {"of": "lateness, ms", **data["lateness_ms"]},
-    ]
-    metrics = [_metric_row(metric) for metric in data.get("metrics", ())]
-    columns = ("metric", "count", "latest", "min", "p50", "p95", "max")
-    week = [
-        {"at": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}", **hour} for hour in data["week"]
-    ]
-    show(
-        data,
-        output,
-        [
-            f"{data['runs']:,} runs, {data['failed']:,} failed. {data['drift_words']}",
-            "",
-            *rows(quantiles, ("of", "count", "mean", "deviation", "p50", "p95", "p99", "max")),
-            "",
-            *([*rows(metrics, columns), ""] if metrics else ()),
-            f"By hour of the week, {data['timezone']}:",
-            *rows(week, WEEK_COLUMNS),
-        ],
-    )
-
-
-def _metric_row(metric: Mapping[str, Any]) -> dict[str, Any]:
-    values = {name: metric[name] for name in ("min", "p50", "p95", "max")}
-    values["latest"] = metric["latest"][0]["value"]
-    shown = {name: round(value) if abs(value) >= 1e5 else value for name, value in values.items()}
-    return {"metric": metric["name"], "count": metric["count"], **shown}
-
-
-@app.command()
-def anomalies(
-    context: typer.Context,
-    ref: JobArgument,
-    detector: Annotated[
-        str | None,
-        typer.Option(help="Anomaly detector to use. Defaults to duration_outlier."),
-    ] = None,
-    runs: Annotated[
-        int | None, typer.Option(min=1, max=2000, help="Number of recent runs to check.")
-    ] = None,
-    metric: Annotated[
-        str | None, typer.Option(help="Check this metric, cpu_ms or peak_memory_bytes.")
-    ] = None,
-    output: OutputOption = Output.TABLE,
-) -> None:
-    """Check a job's latest runs for anomalies, and list those outside the expected range."""
-    with connected(context) as client:
-        data = client.jobs.anomalies(ref, detector=detector, runs=runs, metric=metric)
-    title = next(
-        candidate["title"]
-        for candidate in data["detectors"]
-        if candidate["name"] == data["detector"]
-    )
-    judged = f"Detector: {data['detector']} ({title.lower()}), in {metric or data['unit']}."
-    available = len(data["runs"])
-    if metric and not data["enough"] and available >= data["least"]:
-        lines = [judged, "No range is expected: the metric always grows, is often zero or is new."]
-    elif not data["enough"]:
-        lines = [judged, f"Not enough data: {available} of {data['least']} required runs."]
-    else:
-        flagged = [_rounded(run) for run in data["runs"] if run["flagged"]]
-        lines = [f"{data['verdict']['words']}.", judged, "", *rows(flagged, ANOMALY_COLUMNS)]
-    show(data, output, lines)
-
-
-def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
-    return {
-        key: round(value, 1) if isinstance(value, float) else value for key, value in run.items()
-    }
 
 
 @app.command()

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Any, Final
-from zoneinfo import ZoneInfo
 
 import typer
 
@@ -14,6 +12,8 @@ from app.cli.conventions import qualified
 from app.cli.options import JobsInNamespace, JobsOnHost
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show
 from app.cli.session import connected
+from app.cli.times import local_time, with_local_times
+from app.client.errors import ApiError
 from app.client.job_targets import host_of, target_options
 from app.client.run_summary import date_words
 from app.features.jobs.copies import describe_copy, read_copies, unverified_warning
@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
 SHOWN_MAX: Final = 100
 RUNS_SHOWN: Final = 5
-_UTC_TIME: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z")
+LOG_LINES_SHOWN: Final = 10
+LOG_LINE_WIDTH: Final = 300
 
 
 def status(
@@ -45,8 +46,11 @@ def status(
             job = client.jobs.read(qualified(ref, namespace))
             runs = client.executions.list(job_id=job["id"], limit=RUNS_SHOWN).first()["executions"]
             copies = read_copies(client, job["id"])
-            results = _results(client, runs) if output is Output.TABLE else {}
-            lines = [*_job_lines(job, runs, results), *(_copy_lines(copies, job) if copies else ())]
+            lines: list[str] = []
+            if output is Output.TABLE:
+                lines += _job_lines(job, runs, _results(client, runs))
+                lines += _log_lines(client, runs)
+                lines += _copy_lines(copies) if copies else ()
             show(
                 {"job": job, "runs": runs, **({"copies": copies} if copies else {})}, output, lines
             )
@@ -128,12 +132,12 @@ def _table_lines(
     shown = []
     for depth, row in _under_blockers(table):
         job, run = jobs[row["job"]], lost_runs.get(row["job"])
-        cause = _shown_cause(run, job) if run else None
+        cause = _shown_cause(run) if run else None
         if depth:
             cause = f"blocked by {row['blocked_by']}"
         name = f"{'>' * depth} {row['job']}" if depth else row["job"]
-        shown.append({**row, **_shown_times(job), "job": name, "cause": cause})
-    return rows(shown, columns, whole=["job"])
+        shown.append({**row, **_times(job), "job": name, "cause": cause})
+    return rows(shown, columns, optional=("for_date", "host", "last_run", "next_run"))
 
 
 def _under_blockers(
@@ -151,31 +155,26 @@ def _row(job: Mapping[str, Any]) -> dict[str, Any]:
         "job": _name(job),
         "host": host_of(job) or None,
         "health": job.get("health"),
-        "last_run": _local(job["last_run"]),
-        "next_run": _local(job["next_run"]),
+        "last_run": _with_offset(job["last_run"]),
+        "next_run": _with_offset(job["next_run"]),
     }
 
 
-def _local(time: str | None) -> str | None:
+def _with_offset(time: str | None) -> str | None:
+    """Format a time as the JSON and YAML of `status` have it."""
     return time and datetime.fromisoformat(time).astimezone().isoformat(" ", "seconds")
 
 
-def _shown_time(time: str | None, job: Mapping[str, Any]) -> str | None:
-    """Format a time in a job's time zone. For the default, UTC, use that of this machine."""
-    zone = None if job["timezone"] in ("", "UTC") else ZoneInfo(job["timezone"])
-    return time and f"{datetime.fromisoformat(time).astimezone(zone):%Y-%m-%d %H:%M:%S %Z}"
+def _times(job: Mapping[str, Any]) -> dict[str, str | None]:
+    return {name: job[name] for name in ("last_run", "next_run")}
 
 
-def _shown_times(job: Mapping[str, Any]) -> dict[str, str | None]:
-    return {name: _shown_time(job[name], job) for name in ("last_run", "next_run")}
-
-
-def _shown_cause(run: Mapping[str, Any], job: Mapping[str, Any]) -> str | None:
+def _shown_cause(run: Mapping[str, Any]) -> str | None:
     """Return a run's cause, with local times unless it quotes the job's own output."""
     cause = _cause(run)
     if not cause or run["error"]:
         return cause
-    return _UTC_TIME.sub(lambda time: _shown_time(time[0], job) or "", cause)
+    return with_local_times(cause)
 
 
 def _cause(run: Mapping[str, Any]) -> str | None:
@@ -199,11 +198,12 @@ def _job_lines(
     lines = options.get("run", "").splitlines()
     facts = {
         **_row(job),
-        **_shown_times(job),
+        **_times(job),
         "schedule": f"{job['schedule']} ({job['timezone']})",
         "command": f"a script of {len(lines)} lines" if len(lines) > 3 else options.get("run"),
         "url": options.get("url"),
         "user": options.get("user"),
+        "paused": _pause_words(job["paused"]) if job.get("paused") else None,
         "suspended": job.get("suspended_reason"),
         **results,
     }
@@ -211,27 +211,57 @@ def _job_lines(
     table = [
         {
             **run,
-            "time": _shown_time(run["scheduled_time"], job),
+            "time": run["scheduled_time"],
             "for_date": date_words(run),
             "took": duration_words(run["duration"]),
-            "cause": _shown_cause(run, job),
+            "cause": _shown_cause(run),
         }
         for run in runs
     ]
     times = ("time", "for_date") if any("date" in run for run in runs) else ("time",)
     yield ""
     yield from (
-        rows(table, (*times, "status", "took", "id", "cause"), whole=["cause"])
+        rows(
+            table,
+            (*times, "status", "took", "id", "cause"),
+            whole=["cause"],
+            optional=("for_date", "took", "id"),
+        )
         if runs
         else ["It has not run yet."]
     )
 
 
-def _copy_lines(copies: types.BackupCopies, job: Mapping[str, Any]) -> Iterator[str]:
+def _pause_words(pause: Mapping[str, Any]) -> str:
+    end = f"until {local_time(pause['until'])}" if pause["until"] else "until it is resumed"
+    others = "" if pause["job_name"] else f" with other jobs ({pause['scope']})"
+    note = f": {pause['note']}" if pause["note"] else ""
+    return f"{end}{others}, by {pause['by']}{note}"
+
+
+def _log_lines(client: ApiClient, runs: Sequence[types.Execution]) -> Iterator[str]:
+    """Yield the end of the log of the latest run that has started."""
+    started = (run for run in runs if run["status"] not in ("skipped", "pending"))
+    if (run := next(started, None)) is None:
+        return
+    try:
+        log = client.executions.read_log_lines(
+            run["id"], start=-LOG_LINES_SHOWN, limit=LOG_LINES_SHOWN
+        )
+    except ApiError:  # the user may not read logs, or the node's release keeps none
+        return
+    if log["lines"]:
+        yield from ("", f"End of the log (for all of it: chronosctl logs {run['id']}):")
+    for line in log["lines"]:
+        is_long = len(line["text"]) > LOG_LINE_WIDTH
+        yield f"  {line['text'][:LOG_LINE_WIDTH]}{'…' if is_long else ''}"
+
+
+def _copy_lines(copies: types.BackupCopies) -> Iterator[str]:
     yield ""
     if copy := copies["verified"]:
         yield f"Last verified copy: {copy['location']}"
-        yield f"  {describe_copy(copy, _shown_time(copy['reported_at'], job))}"
+        yield f"  {describe_copy(copy, local_time(copy['reported_at']))}"
         if copy["restore_command"]:
             yield from (
                 "To restore it, run on that machine, as the job's user:",

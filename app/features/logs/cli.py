@@ -12,7 +12,7 @@ import typer
 
 from app.cli.parameter_marks import names_job
 from app.cli.session import REFUSED, connected, print_notice, refuse
-from app.cli.times import PAST_TIME
+from app.cli.times import PAST_TIME, local_time
 from app.features.logs.workflow_steps import WorkflowSteps
 from app.sdk.chronos_client.errors import Forbidden, NotFound
 from app.sdk.chronos_client.values import job_ref
@@ -27,6 +27,7 @@ FOLLOW_OUTAGE_S: Final = 300.0
 """How long `--follow` waits for a cluster that does not respond."""
 WAIT: Final = "20s"
 PAGE_LINES: Final = 10_000
+PAGE_RUNS: Final = 1_000
 WORKFLOW_METHOD: Final = "STEPS"
 _NOT_SKIPPED: Final = (*OPEN, "success", "failed", "cancelled", "unknown")
 T = TypeVar("T")
@@ -61,11 +62,11 @@ def logs(
     ] = False,
     since: Annotated[
         str | None,
-        typer.Option(help="With --grep, search the job's runs since this time.", **PAST_TIME),
+        typer.Option(help="Take all of the job's runs since this time.", **PAST_TIME),
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option(help="With --grep, search the job's runs up to this time.", **PAST_TIME),
+        typer.Option(help="Take all of the job's runs up to this time.", **PAST_TIME),
     ] = None,
 ) -> None:
     """Print the whole log of a run's command, or the response of its target.
@@ -74,13 +75,18 @@ def logs(
     does not succeed.
     """
     is_run = run.startswith("exe_")
-    if (since or until) and (is_run or not grep or follow or attempt or tail):
-        raise typer.BadParameter("give a job and --grep, and no other option", param_hint="--since")
+    options = _Options(follow, attempt, tail, grep, timestamps)
+    is_period = bool(since or until)
+    if is_period and (is_run or follow or attempt or (grep and tail)):
+        reason = "needs a job, and cannot be combined with --follow, --attempt or --grep --tail"
+        raise typer.BadParameter(reason, param_hint="--since")
     with connected(context) as client:
-        if since or until:
-            _search_job(client, run, grep, since, until)
+        if is_period:
+            if grep:
+                _search_job(client, run, grep, since, until)
+            else:
+                _print_period(client, run, since, until, options)
             return
-        options = _Options(follow, attempt, tail, grep, timestamps)
         ended, has_output = _print_run(client, run if is_run else _latest_run(client, run), options)
     if ended["status"] in OPEN:
         if not (has_output or follow):
@@ -95,6 +101,7 @@ class _Options(NamedTuple):
     tail: int | None
     grep: str
     timestamps: bool
+    ends_line: bool = False
 
 
 def _print_run(
@@ -104,7 +111,7 @@ def _print_run(
 
     `step` is the name of the workflow step that the run belongs to, if that is being printed.
     """
-    printer = _Printer(client, run_id, options.follow, ends_line=bool(step))
+    printer = _Printer(client, run_id, options.follow, ends_line=options.ends_line or bool(step))
     read = partial(client.executions.read, run_id)
     run = printer.call(read)
     if run["request"] and run["request"]["method"] == WORKFLOW_METHOD:
@@ -143,7 +150,7 @@ def _print_steps(
 
 def _print_log(printer: _Printer, options: _Options) -> bool:
     """Print the log of a run that is not a workflow's, and return whether it had output."""
-    follow, attempt, tail, grep, timestamps = options
+    follow, attempt, tail, grep, timestamps, _ = options
     print_log = printer.print_bytes
     if grep or timestamps:
         print_log = partial(printer.print_lines, pattern=grep, timestamps=timestamps)
@@ -282,6 +289,22 @@ def _latest_run(client: ApiClient, ref: str) -> str:
     return page["executions"][0]["id"]
 
 
+def _print_period(
+    client: ApiClient, ref: str, since: str | None, until: str | None, options: _Options
+) -> None:
+    """Print the logs of a job's runs in a period, oldest first, each under a heading."""
+    job = client.jobs.read(job_ref(ref))
+    newest_first = client.executions.list(
+        job_id=job["id"], status=list(_NOT_SKIPPED), since=since, until=until, limit=PAGE_RUNS
+    )
+    runs = [(run["id"], run["scheduled_time"], run["status"]) for run in newest_first]
+    for run_id, time, status in reversed(runs):
+        typer.echo(f"==> {local_time(time)} {run_id} {status} <==")
+        _print_run(client, run_id, options._replace(ends_line=True))
+    if not runs:
+        print_notice(f"{ref} did not run in that period")
+
+
 def _search_job(
     client: ApiClient, job: str, pattern: str, since: str | None, until: str | None
 ) -> None:
@@ -292,7 +315,8 @@ def _search_job(
             "GET", f"/api/v1/jobs/{job_ref(job)}/logs", params=query
         )
         for match in page["matches"]:
-            run = f"{match['scheduled_time']} {match['execution_id']} attempt {match['attempt']}"
+            time = local_time(match["scheduled_time"])
+            run = f"{time} {match['execution_id']} attempt {match['attempt']}"
             typer.echo(f"{run} line {match['number']}: {_text(match)}")
         for notice in page["notices"]:
             print_notice(notice)

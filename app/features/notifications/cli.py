@@ -13,6 +13,7 @@ from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
+from app.cli.times import local_time
 from app.client.errors import ApiError
 
 if TYPE_CHECKING:
@@ -178,7 +179,7 @@ def show_incident(
     }
     lines = [
         f"{incident['title']}: {incident['cause']}",
-        f"{incident['state']}, since {incident['opened_at']}"
+        f"{incident['state']}, since {local_time(incident['opened_at'])}"
         + (f", by {incident['by']}" if incident["by"] else ""),
         *(f"{label}: {value}" for label, value in details.items() if value),
         *rows(
@@ -206,7 +207,9 @@ def snooze(
     with connected(context) as client:
         incident = client.incidents.snooze(identity, duration=duration)
     until = incident["snoozed_until"]
-    write(f"{incident['title']}: {f'snoozed until {until}' if until else 'not snoozed'}")
+    write(
+        f"{incident['title']}: {f'snoozed until {local_time(until)}' if until else 'not snoozed'}"
+    )
 
 
 @app.command()

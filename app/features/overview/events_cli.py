@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, cell, columns_of, show, write
+from app.cli.output import Output, OutputOption, cell, show, table_of, write
 from app.cli.session import connected
+from app.cli.times import local_time
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-WIDTHS: Final = (27, 12, 28, 9)
+WIDTHS: Final = (24, 12, 28, 9)
 _HEAD: Final = ("AT", "KIND", "JOB", "STATUS", "WHAT")
 
 
@@ -51,7 +52,7 @@ def events(
         page = client.events.recent(after=after, limit=limit, **filters)
         recent = list(reversed(page["events"]))
         if not follow:
-            show(recent, output, columns_of([_HEAD, *(_cells(event) for event in recent)]))
+            show(recent, output, table_of([_HEAD, *(_cells(event) for event in recent)]))
             return
         with suppress(KeyboardInterrupt):
             for event in chain(recent, client.follow_events(after=page["newest"], **filters)):
@@ -71,5 +72,11 @@ def _line(event: types.EventDocument, output: Output) -> str:
 def _cells(event: types.EventDocument) -> tuple[str, ...]:
     namespace, name = event.get("namespace"), event.get("job_name") or event.get("job_id")
     job = f"{namespace}/{name}" if namespace else name
-    values = (event.get("at"), event["kind"], job, event.get("status"), event.get("text"))
+    values = (
+        local_time(event.get("at")),
+        event["kind"],
+        job,
+        event.get("status"),
+        event.get("text"),
+    )
     return tuple(cell(value) for value in values)

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import Final
 
-from app.cli.output import cell, duration_words
+from app.cli.output import duration_words, excerpt
 from app.cli.session import print_notice, print_warning
 from app.features.pipelines.local_machine import LocalCommand, LocalResult, run_here
 from engine.core.english import abridged_list
@@ -54,7 +54,7 @@ def run_and_report(command: LocalCommand, label: str) -> LocalResult:
     begun_ns = time.monotonic_ns()
     result = run_here(command)
     if output := result.output.strip():
-        print_notice(f"{label}: its output is {cell(output)}")
+        print_notice(f"{label}: its output is {excerpt(output)}")
     report, took = result.report, duration_words(time.monotonic_ns() - begun_ns)
     names = [file.name for file in report.files if file.digest and not is_hidden(file.name)]
     left = [*names, *(f"{name}={text}" for name, text in report.outputs.items())]

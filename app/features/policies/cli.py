@@ -14,6 +14,7 @@ from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
+from app.cli.times import local_time
 from app.client.saving import create_or_replace
 from app.features.policies.builtin_policies import load_builtin_policies
 from engine.core.english import counted
@@ -143,7 +144,8 @@ def approve(
     """Approve a policy exception. Its requester or owner cannot approve it."""
     with connected(context) as client:
         approved = client.exceptions.approve(ref)
-    write(f"{ref} is valid until {approved['until']}, approved by {approved['approved_by']}")
+    until = local_time(approved["until"])
+    write(f"{ref} is valid until {until}, approved by {approved['approved_by']}")
 
 
 def _documents(context: typer.Context, source: str) -> list[dict[str, Any]]:

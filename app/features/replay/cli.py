@@ -15,7 +15,7 @@ from analytics.replay.breakpoints import parse_breakpoint
 from analytics.replay.export import read_session
 from analytics.replay.session import Session
 from app.cli.files import read_text
-from app.cli.output import Output, OutputOption, cell, columns_of, show, write
+from app.cli.output import Output, OutputOption, cell, excerpt, show, table_of, write
 from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.features.files.cli import run_id_of
 from app.features.replay.downloads import download_session
@@ -168,7 +168,7 @@ def _comparison_lines(data: types.ExecutionsCompared) -> Iterator[str]:
     # Nodes of earlier releases do not rank the differences.
     if main := [row for row in data.get("differences", []) if row["group"] != "detail"]:
         for row in main:
-            yield f"{row['label']}: {cell(row['left'])} / {cell(row['right'])}"
+            yield f"{row['label']}: {excerpt(row['left'])} / {excerpt(row['right'])}"
         yield ""
     head = ["", "ATTEMPT", "STEP", "LEFT", "RIGHT", "SLOWER", "DIFFERENCE"]
     first = data["first_difference"]
@@ -176,7 +176,7 @@ def _comparison_lines(data: types.ExecutionsCompared) -> Iterator[str]:
     lines = [
         [">" if number == first_row else "", *_row(row)] for number, row in enumerate(data["rows"])
     ]
-    yield from columns_of([head, *lines])
+    yield from table_of([head, *lines])
     yield ""
     yield f"first difference: {first['words']}" if first else "both runs match"
 
@@ -184,7 +184,8 @@ def _comparison_lines(data: types.ExecutionsCompared) -> Iterator[str]:
 def _row(row: Mapping[str, Any]) -> list[str]:
     slower, differences = row["slower_ms"], row["differences"]
     texts = [
-        f"{change['field']}: {_short(change['left'])} / {_short(change['right'])}"
+        f"{change['field']}: {excerpt(change['left'], VALUE_WIDTH)} / "
+        f"{excerpt(change['right'], VALUE_WIDTH)}"
         for change in differences
     ]
     if len(texts) > DIFFERENCES_SHOWN:
@@ -199,8 +200,3 @@ def _row(row: Mapping[str, Any]) -> list[str]:
         f"{slower:+.1f}ms" if slower is not None else "-",
         "; ".join(texts) or "-",
     ]
-
-
-def _short(value: Any) -> str:
-    text = cell(value)
-    return text if len(text) <= VALUE_WIDTH else text[: VALUE_WIDTH - 1] + "…"

@@ -13,7 +13,7 @@ from analytics.replay.frames import frame_lines, frame_of
 from analytics.replay.session import Session
 from analytics.replay.state import Step
 from analytics.replay.step_names import describe_step
-from app.cli.output import cell, columns_of
+from app.cli.output import columns_of, excerpt
 from engine.core.errors import InvalidDocument
 
 PROMPT: Final = "(n b c p g r w q) "
@@ -194,11 +194,11 @@ class Stepper:
                 "error": step.error if frame else state.error,
             }
             summary |= {"failures": state.failures or None, "retries": state.retries or None}
-            text = "  ".join(f"{name}={cell(value)}" for name, value in summary.items() if value)
+            text = "  ".join(f"{name}={excerpt(value)}" for name, value in summary.items() if value)
             self._print(f"  {text}")
             if changes := session.changes:
                 text = ", ".join(
-                    f"{change.name} {cell(change.before)} → {cell(change.after)}"
+                    f"{change.name} {excerpt(change.before)} → {excerpt(change.after)}"
                     for change in changes
                 )
                 self._print(f"  changed: {text}")
@@ -222,7 +222,7 @@ class Stepper:
                 str(step.attempt),
                 step.kind,
                 f"{step.offset_ms:+.1f}ms",
-                cell(
+                excerpt(
                     " ".join(describe_step(step)) if step.kind in ("file", "frame") else step.detail
                 ),
             ]

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import sys
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Final
@@ -35,7 +36,8 @@ from app.cli.session import (
 )
 from app.client.api import ApiClient
 from app.client.documents import name_of
-from app.client.errors import ApiError
+from app.client.errors import ApiError, Unreachable
+from app.client.job_targets import action_summary
 from app.features.calendars.schemas import CalendarRequest
 from app.features.jobs.schemas import JobDocument
 from app.features.resources.export_cli import export
@@ -74,6 +76,7 @@ _KIND_HELP: Final = "Kind of the object, such as job, channel or rota."
 _NAME_HELP: Final = "The job or resource, by name or as namespace/name."
 _FILE_HELP: Final = "A YAML or JSON file, a directory of them, or - for standard input."
 
+COMMANDS_SHOWN_MAX: Final = 10
 Kind = Annotated[str, typer.Argument(metavar="KIND", help=_KIND_HELP)]
 Ref = Annotated[str, typer.Argument(metavar="NAME", help=_NAME_HELP, callback=names_job)]
 Refs = Annotated[
@@ -125,11 +128,32 @@ def apply(
         for calendar in calendars:
             for warning in client.calendars.create(calendar, dry_run=True).get("warnings", ()):
                 print_warning(f"calendar {calendar['name']}: {warning}")
-    show(results, output, rows(results, ("kind", "name", "result")))
+        shows_commands = output is Output.TABLE and not dry_run
+        table = _result_table(client, entries if shows_commands else [], results)
+    show(results, output, table)
     if any(row["result"] == "refused" for row in results):
         raise typer.Exit(REFUSED)
     if dry_run:
         exit_if_changed(context, results, REFUSED)
+
+
+def _result_table(client: ApiClient, entries: list[FileDocument], results: list[Any]) -> list[str]:
+    """Format the results. If a few commands were written, show them as the node stored them."""
+    with_command = {reference(entry.document) for entry in entries if "command" in entry.document}
+    written = [
+        row["name"]
+        for row in results
+        if is_job(row) and row["name"] in with_command and row["result"] in ("created", "updated")
+    ]
+    commands = {}
+    if len(written) <= COMMANDS_SHOWN_MAX:
+        with suppress(ApiError, Unreachable):  # the documents are applied in any case
+            commands = {name: action_summary(client.jobs.read(name)) for name in written}
+    shown = [
+        row | {"command": commands.get(row["name"])} if is_job(row) else row for row in results
+    ]
+    columns = ("kind", "name", "result", *(["command"] if commands else ()))
+    return rows(shown, columns, whole=["command"], optional=())
 
 
 def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | None) -> list[str]:

@@ -10,6 +10,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.output import write
 from app.cli.session import connected, print_notice, refuse
+from app.cli.times import local_time
 from app.sdk.chronos_client.urls import split_urls
 
 app = typer.Typer(help="Manage the tokens with which machines join.", no_args_is_help=True)
@@ -30,7 +31,7 @@ def create(
         )
     write(token["token"])
     print_notice(
-        f"{token['name']} is valid until {token['expires_at']}. "
+        f"{token['name']} is valid until {local_time(token['expires_at'])}. "
         f"On each new {token['role']}, run: chronos join TOKEN"
     )
 

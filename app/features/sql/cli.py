@@ -12,7 +12,7 @@ import typer
 from app.cli.documents import read_documents
 from app.cli.files import read_text, text_or_file
 from app.cli.listing import InNamespace, Listing, list_command
-from app.cli.output import Output, OutputOption, cell, columns_of, show, write
+from app.cli.output import Output, OutputOption, cell, show, table_of, write
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import delete_all
 from app.cli.session import NOT_REACHABLE, connected, print_notice, refuse
@@ -368,7 +368,8 @@ def show_sql_result(data: types.SqlRows, output: Output) -> None:
         show(data["plan"], output, data["plan"]["text"].splitlines())
         return
     head = [column["name"] for column in data["columns"]]
-    lines = columns_of([head, *([*map(_result_cell, row)] for row in data["rows"])])
+    cells = ([*map(_result_cell, row)] for row in data["rows"])
+    lines = table_of([head, *cells], optional=(), keeps_times=True)
     if head == EXPLAIN_COLUMNS:
         lines = [line for _, plan in data["rows"] for line in str(plan).splitlines()]
     names = distinct_names(head)

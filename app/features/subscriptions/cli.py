@@ -10,7 +10,7 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
-from app.cli.times import PAST_TIME
+from app.cli.times import PAST_TIME, local_time
 
 app = commands_of(
     "subscription",
@@ -40,7 +40,7 @@ def status(
     lines = [
         f"{state['state']}: {state['fault']}" if state["fault"] else state["state"],
         *(
-            [f"an event has been waiting since {state['waits_since']}"]
+            [f"an event has been waiting since {local_time(state['waits_since'])}"]
             if state["waits_since"]
             else ()
         ),
@@ -80,5 +80,5 @@ def resend(
     """Redeliver events to a subscription."""
     with connected(context) as client:
         response = client.subscriptions.resend_events(name, {"since": since, "new_keys": new_keys})
-    subject = f"all events since {since}" if since else "the undeliverable events"
+    subject = f"all events since {local_time(since)}" if since else "the undeliverable events"
     show(response, output, [f"{subject} are delivered to {name} again"])

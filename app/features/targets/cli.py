@@ -9,7 +9,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, fields, show, write
 from app.cli.session import connected
-from app.cli.times import END_TIME
+from app.cli.times import END_TIME, local_time
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -92,4 +92,4 @@ def _switch(
         document["until"] = until
     with connected(context) as client:
         done = client.targets.switch(action, document)
-    write(f"{done['target']} is {done['state']} until {done['until']}")
+    write(f"{done['target']} is {done['state']} until {local_time(done['until'])}")

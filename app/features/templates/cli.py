@@ -14,8 +14,18 @@ from app.cli.files import read_objects, read_text
 from app.cli.home import home_namespace
 from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun, JobArgument
-from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
+from app.cli.output import (
+    Output,
+    OutputOption,
+    cell,
+    fields,
+    rows,
+    show,
+    table_of,
+    write,
+)
 from app.cli.session import REFUSED, connected, print_notice, refuse
+from app.cli.times import local_time
 from app.features.templates.calls import (
     CHECK_TIMEOUT,
     UNCONFIRMED,
@@ -203,7 +213,7 @@ def install(
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
         job = client.templates.install(*split_ref(template), {**request, "enabled": enable})
-    state = f"next run {job['next_run']}" if job["enabled"] else "disabled"
+    state = f"next run {local_time(job['next_run'])}" if job["enabled"] else "disabled"
     show(job, output, [f"{reference(job)} created from {template} ({job['id']}), {state}"])
 
 
@@ -277,7 +287,7 @@ def _upgrade_lines(data: types.TemplateUpgrade, dry_run: bool) -> Iterable[str]:
             yield f"  {news['version']}: {news['changes']}"
     yield ""
     table = [[cell(change.get(name)) for name in CHANGE_COLUMNS] for change in data["changes"]]
-    yield from columns_of([[name.upper() for name in CHANGE_COLUMNS], *table])
+    yield from table_of([[name.upper() for name in CHANGE_COLUMNS], *table])
 
 
 def _unresolved_message(data: types.TemplateUpgrade) -> str:

@@ -21,6 +21,7 @@ from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected, print_notice
+from app.cli.times import local_time
 from app.client.api import ApiClient
 from app.client.connection import connection_options
 from app.config.environment import user_config_dir
@@ -426,6 +427,7 @@ def _forward_capture(
     headers = [(key, text.strip()) for key, _, text in pairs if key.lower() not in HOP_HEADERS]
     target = line.split(b" ")[1].decode("latin-1")
     url = forward.rstrip("/") + _path_suffix(target)
+    request = f"{local_time(item['at'])}  {item['method']} {item['path']}"
     is_told = False
     while True:
         begun = time.monotonic()
@@ -438,11 +440,9 @@ def _forward_capture(
             time.sleep(RETRY_DELAY_S)
             continue
         except httpx.HTTPError as error:
-            return f"{item['at']}  {item['method']} {item['path']}  {error or type(error).__name__}"
+            return f"{request}  {error or type(error).__name__}"
         took = (time.monotonic() - begun) * 1e3
-        return (
-            f"{item['at']}  {item['method']} {item['path']}  {response.status_code}  {took:,.0f} ms"
-        )
+        return f"{request}  {response.status_code}  {took:,.0f} ms"
 
 
 def _path_suffix(target: str) -> str:

@@ -16,7 +16,7 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.parameter_marks import names_resource
 from app.cli.run_inputs import inputs_of
 from app.cli.session import connected
-from app.cli.times import DEADLINE, START_TIME
+from app.cli.times import DEADLINE, START_TIME, local_time, with_local_times
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.actors import done_by
 from app.client.errors import Unreachable
@@ -117,7 +117,10 @@ def plan(
         {"step": name, **timing, "critical": "yes" if timing["critical"] else ""}
         for name, timing in planned["steps"].items()
     ]
-    summary = [f"{planned['begins']} to {planned['ends']}", *done_by(planned)]
+    summary = [
+        f"{local_time(planned['begins'])} to {local_time(planned['ends'])}",
+        *map(with_local_times, done_by(planned)),
+    ]
     summary += [f"warning: {warning}" for warning in planned.get("warnings", ())]
     show(planned, output, [*summary, *rows(steps, PLAN_COLUMNS)])
 

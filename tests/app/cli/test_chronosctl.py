@@ -148,7 +148,7 @@ def test_job_is_enabled_disabled_triggered_and_deleted(
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     assert "enabled" in run("job", "enable", "ops/beat").stdout
     assert "disabled" in run("job", "disable", "ops/beat").stdout
-    assert run("job", "next", "ops/beat", "--count", "3").stdout.count("Z") == 3
+    assert run("job", "next", "ops/beat", "--count", "3").stdout.count("\n20") == 3
     execution = json_output(run("job", "trigger", "ops/beat", "-o", "json"))
     served_door.begin(execution["id"])
     served_door.finish(execution["id"], AttemptOutcome.SUCCESS)
@@ -225,7 +225,7 @@ def test_cluster_status_shows_alarms(
     output = run("cluster", "status").stdout
     assert "the disk of chronos-1 is slow" in output
     assert "job cannot be scheduled (other jobs are unaffected): job_1: ZeroDivisionError" in output
-    assert "the clock jumped by +90 s while this node was leader, at 2026-11-27T15:00:00Z" in output
+    assert "the clock jumped by +90 s while this node was leader, at 2026-11-2" in output
     assert "+90.000 s  0.1.0" in output
     assert f"failing: {', '.join(tasks)}" in output
     assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in output
@@ -474,7 +474,7 @@ def test_events_are_listed_oldest_first_and_followed_until_interrupted(
     monkeypatch.setattr(Client, "follow_events", interrupted)
     followed = run("events", "--follow", "--kind", "job_created")
     assert followed.exit_code == 0
-    assert [line.split()[1] for line in followed.stdout.splitlines()] == [
+    assert [line[24:].split()[0] for line in followed.stdout.splitlines()] == [
         "job_created",
         "job_created",
         "gap",

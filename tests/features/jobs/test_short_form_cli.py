@@ -26,7 +26,7 @@ def test_one_line_adds_an_enabled_job_with_the_defaults_of_cron(run, monkeypatch
     added = run(
         "job", "add", "hi", "-s", "every weekday at 7:30", "--host", "db1", "--", "echo", "a; b"
     )
-    assert "07:30:00+09:00" in added.stdout, added.output
+    assert "07:30, Asia/Tokyo\ncommand: echo 'a; b'\n" in added.stdout, added.output
     assert "no worker with host=db1" in added.stderr
     job = read(run, "job", "get", "hi")
     assert (job["schedule"], job["enabled"], job["timeout"]) == ("30 7 * * 1-5", True, "24h")

@@ -5,6 +5,7 @@ from datetime import datetime
 
 import pytest
 
+from app.cli.times import local_time
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.clocks import SetClock
 from tests.kit.fixtures.cli import server
@@ -65,9 +66,10 @@ def test_blocked_jobs_are_under_their_blocker_and_times_are_local(run, served_do
         ">> balance",
         "fetch",
     ]
-    assert all(line.count(" 02:00:00 JST") == 2 for line in table)
+    local = local_time("2027-01-05T02:00:00+09:00").partition(" ")[2]
+    assert all(line.count(local) == 2 for line in table)
     assert table[2].endswith("blocked by default/load")
-    assert "02:00:00 JST failed" in run("status", "load").stdout.splitlines()[-1]
+    assert f"{local} failed" in run("status", "load").stdout.splitlines()[-1]
 
     jobs = json.loads(run("status", "-o", "json").stdout)["jobs"]
     assert (jobs[0]["job"], jobs[0]["blocked_by"]) == ("default/balance", "default/load")
