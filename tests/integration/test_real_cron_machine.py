@@ -1,6 +1,5 @@
 """A machine has hanging lines, an outage and a reboot, under Debian's cron and under a worker."""
 
-import email
 import time
 from collections import Counter
 from datetime import UTC, datetime, timedelta
@@ -57,14 +56,10 @@ def wait_for_minute(machine, number, mails):
 
 
 def under_cron(machine):
-    def mails():
-        texts = (file.read_text() for file in machine.path("tmp").glob("mail.*"))
-        return [email.message_from_string(text) for text in texts if text]
-
     for number in minutes(machine):
         with machine.cron(MINUTE + timedelta(minutes=3 * number)):
-            wait_for_minute(machine, number, mails)
-    return ran(machine), mails()
+            wait_for_minute(machine, number, machine.mails)
+    return ran(machine), machine.mails()
 
 
 def let_a_minute_begin(node, jobs):
@@ -106,6 +101,6 @@ def test_a_worker_runs_and_mails_what_cron_does(machine):
     statuses = Counter(run["status"] for run in runs)
     assert (ran(machine), statuses["skipped"], statuses["failed"]) == (expected, 2 * len(jobs), 0)
     for (recipients, mail), crons in zip(box.mails, crons_mails, strict=True):
-        assert recipients == [crons["To"]]
+        assert recipients == crons["recipients"]
         text = mail.get_payload(0).get_payload(decode=True).decode().replace("\r", "")
-        assert crons.get_payload().strip() in text
+        assert crons["body"].strip() in text

@@ -1,12 +1,18 @@
 """A machine in a folder, on which Debian's cron and a Chronos node run the same crontabs.
 
-`python -m tests.kit.servers.cron` downloads the cron package. It is unpacked rather than installed,
-because installing it would start a service that runs this machine's own crontabs.
+`python -m tests.kit.servers.cron` downloads the cron package. It is never installed on the host,
+because that would start a service that runs this machine's own crontabs.
 """
 
 from __future__ import annotations
 
+import email
+import email.policy
+import getopt
+import os
+import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -32,62 +38,106 @@ USERS = {
 
 OBSERVE = "/opt/observe"
 """A program that records what it observes, under the label that is its argument."""
-_OBSERVE_SCRIPT = """#!/bin/sh
+OBSERVE_SCRIPT = """#!/bin/sh
 PATH=/usr/bin
 record=$(mktemp -d "/srv/records/$1.XXXXXX")
 cp /proc/$PPID/cmdline /proc/$$/environ /proc/self/status "$record"
 pwd -P > "$record/directory"
 cat > "$record/input"
 """
+SENDMAIL_SCRIPT = """#!/bin/sh
+PATH=/usr/bin
+record=$(mktemp -d /srv/mails/XXXXXX)
+printf '%s\\n' "$@" > "$record/arguments"
+id -un > "$record/user"
+cat > "$record/partial"
+mv "$record/partial" "$record/message"
+"""
+"""A `sendmail` that only records. Like a real one, it accepts nothing if it is killed early."""
+PAM_FILES = {
+    "etc/pam.d/common-auth": "auth required pam_unix.so\n",
+    "etc/pam.d/common-account": "account required pam_unix.so\n",
+    "etc/pam.d/common-session-noninteractive": "session required pam_unix.so\n",
+    "etc/security/limits.conf": "",
+    "etc/security/pam_env.conf": "",
+}
+_CRONIE_PAM = "auth required pam_env.so\n" + "".join(
+    f"{kind} required pam_unix.so\n" for kind in ("auth", "account", "session")
+)
+_WITH_SENDMAIL = ("--tmpfs", "/usr/sbin", "--symlink", "/opt/sendmail", "/usr/sbin/sendmail")
+_CRONTAB_GID = 4102
 _SYSTEM_FILES = {
     "etc/passwd": "".join(
         f"{name}:x:{uid}:{uid}::{home}:/usr/sbin/nologin\n" for name, (uid, home) in USERS.items()
     ),
     "etc/shadow": "".join(f"{name}:*:19000:0:99999:7:::\n" for name in USERS),
     "etc/group": "".join(f"{name}:x:{uid}:\n" for name, (uid, _) in USERS.items())
-    + "staff:x:4100:alice,backup\nadm:x:4101:alice,root\n",
+    + "staff:x:4100:alice,backup\nadm:x:4101:alice,root\n"
+    + f"crontab:x:{_CRONTAB_GID}:\n",
     "etc/hosts": "127.0.0.1 localhost\n",
-    "etc/pam.d/common-auth": "auth required pam_unix.so\n",
-    "etc/pam.d/common-account": "account required pam_unix.so\n",
-    "etc/pam.d/common-session-noninteractive": "session required pam_unix.so\n",
-    "etc/security/limits.conf": "",
-    "etc/security/pam_env.conf": "",
+    **PAM_FILES,
     "etc/chronos.json": '{"dispatcher": {"commands": {"modes": ["host"], "users": ["*"]}}}',
 }
 
 
-def package() -> Path:
-    """Return the folder with the files of Debian's cron package, downloading it if needed."""
-    folder = CACHE / "debian-cron"
+def archives() -> Path:
+    """Return the folder with the `.deb` files of Debian's cron, downloading them if needed."""
+    folder = CACHE / "debian-cron-archives"
     apt = require_program("apt-get", "apt")
     if not folder.exists():
         CACHE.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=CACHE) as temporary:
-            download = [apt, "download", "-qq", "cron"]
-            if subprocess.run(download, cwd=temporary, check=False).returncode:
+            files = Path(temporary, "files")
+            files.mkdir()
+            download = [apt, "download", "-qq", "cron", "cron-daemon-common"]
+            if subprocess.run(download, cwd=files, check=False).returncode:
                 subprocess.run([apt, "update", "-qq"], check=True)  # the lists may be missing
-                subprocess.run(download, cwd=temporary, check=True)
-            (archive,) = Path(temporary).glob("*.deb")
+                subprocess.run(download, cwd=files, check=True)
+            files.rename(folder)
+    return folder
+
+
+def package() -> Path:
+    """Return the folder with the unpacked files of Debian's cron package."""
+    folder = CACHE / "debian-cron"
+    (archive,) = archives().glob("cron_*.deb")
+    if not folder.exists():
+        with tempfile.TemporaryDirectory(dir=CACHE) as temporary:
             subprocess.run(["dpkg-deb", "--extract", archive, f"{temporary}/files"], check=True)
             Path(temporary, "files").rename(folder)
     return folder
 
 
-class Machine:
-    """A root directory with its own users, `/etc` and `/var`, and the host's `/usr`, read-only."""
+def spool(*, is_cronie: bool) -> str:
+    return "var/spool/cron" if is_cronie else "var/spool/cron/crontabs"
 
-    def __init__(self, root: Path):
+
+class Machine:
+    """A root directory with its own users, `/etc` and `/var`, and the host's `/usr`, read-only.
+
+    It has Debian's cron, unless `cronie` names a folder with cronie's `crond` and `crontab`.
+    """
+
+    def __init__(self, root: Path, cronie: Path | None = None):
         require_root()
-        self.root = root
+        self.root, self.is_cronie = root, cronie is not None
         for path, text in _SYSTEM_FILES.items():
             self.write(path, text)
-        self.write(OBSERVE, _OBSERVE_SCRIPT, mode=0o755)
-        self.write("etc/pam.d/cron", (package() / "etc/pam.d/cron").read_text())
-        shutil.copy(package() / "usr/sbin/cron", root / "opt/cron")
+        self.write(OBSERVE, OBSERVE_SCRIPT, mode=0o755)
+        self.write("opt/sendmail", SENDMAIL_SCRIPT, mode=0o755)
+        if cronie:
+            self.write("etc/pam.d/crond", _CRONIE_PAM)
+            daemon, crontab = cronie / "crond", cronie / "crontab"
+        else:
+            self.write("etc/pam.d/cron", (package() / "etc/pam.d/cron").read_text())
+            daemon, crontab = package() / "usr/sbin/cron", package() / "usr/bin/crontab"
+        shutil.copy(daemon, root / "opt/cron")
+        shutil.copy(crontab, root / "opt/crontab")
         homes = [home for _, home in USERS.values() if home != "/nonexistent"]
-        for folder in (*homes, "/run", "/tmp", "/srv/records", "/var/spool/cron/crontabs"):
+        shared = ("/tmp", "/srv/records", "/srv/mails")
+        for folder in (*homes, *shared, "/run", spool(is_cronie=self.is_cronie)):
             self.path(folder).mkdir(parents=True, exist_ok=True)
-        for folder in ("/tmp", "/srv/records"):
+        for folder in shared:
             self.path(folder).chmod(0o1777)
         links = {name: f"/usr/{name}" for name in ("bin", "sbin", "lib", "lib64")}
         links |= {"var/run": "/run", "etc/localtime": f"/usr/share/zoneinfo/{TIMEZONE}"}
@@ -111,21 +161,48 @@ class Machine:
         Its clock stands still just before that minute until it has started, and then in it.
         """
         with self.cron(minute) as process:
-            wait_for(lambda: any(self.path("srv/records").iterdir()), what="a first command")
-            wait_for(lambda: _is_cron_idle(process), what="the end of cron's commands")
+            self.wait_for_commands(process)
+
+    def wait_for_commands(self, cron: subprocess.Popen[bytes]) -> None:
+        wait_for(lambda: any(self.path("srv/records").iterdir()), what="a first command")
+        wait_for(lambda: _is_cron_idle(cron), what="the end of cron's commands")
+
+    def begin_minute(self, cron: subprocess.Popen[bytes], minute: datetime) -> None:
+        """Move the clock of an idle cron, and interrupt its sleep."""
+        self._set_clock(minute)
+        for pid in descendants(cron.pid):
+            os.kill(pid, signal.SIGHUP)
+
+    def install_crontab(self, user: str, *, by_root: bool) -> bool:
+        """Return whether `crontab` installs a file for a user, when run by that user or by root."""
+        uid, folder = USERS[user][0], self.path(spool(is_cronie=self.is_cronie))
+        shutil.chown(folder, group=_CRONTAB_GID)
+        folder.chmod(0o1730)
+        # Bubblewrap ignores the program's setuid or setgid bit, so setpriv has to stand in for it.
+        ids = ("--ruid", uid, "--regid", uid)
+        if not self.is_cronie:
+            ids = ("--reuid", uid, "--rgid", uid, "--egid", _CRONTAB_GID)
+        as_user = ("/usr/bin/setpriv", *map(str, ids), "--clear-groups", "/opt/crontab")
+        command = self._isolated(*(("/opt/crontab", "-u", user) if by_root else as_user), "-")
+        result = subprocess.run(command, input=b"# empty\n", capture_output=True, check=False)
+        is_installed = (folder / user).exists()
+        assert is_installed or re.search(rb"not allowed|cannot use", result.stderr), result.stderr
+        (folder / user).unlink(missing_ok=True)
+        return is_installed
 
     @contextmanager
     def cron(self, minute: datetime) -> Iterator[subprocess.Popen[bytes]]:
-        """Start cron, and let one minute begin. Its mails are written to `/tmp/mail.*`."""
+        """Start cron, and let one minute begin."""
         library = require_program("/usr/lib/*/faketime/libfaketime.so.1", "faketime")
+        self._set_preloaded_library(library)
         variables = {
-            "LD_PRELOAD": library,
+            "LD_PRELOAD": "/run/preloaded.so",
             "FAKETIME_TIMESTAMP_FILE": "/run/clock",
             "FAKETIME_NO_CACHE": "1",
+            "NO_FAKE_STAT": "1",
         }
         options = [word for variable in variables.items() for word in ("--setenv", *variable)]
-        self.write("opt/sendmail", '#!/bin/sh\ncat > "$(mktemp /tmp/mail.XXXXXX)"\n', mode=0o755)
-        options += ["--tmpfs", "/usr/sbin", "--symlink", "/opt/sendmail", "/usr/sbin/sendmail"]
+        options += [*_WITH_SENDMAIL, "--unshare-uts", "--hostname", "web1"]
         self._set_clock(minute - timedelta(seconds=1))
         command = self._isolated(*options, "--unshare-net", "--as-pid-1", "/opt/cron", "-f")
         # A shell that starts the tests in the background makes them ignore some signals.
@@ -133,6 +210,8 @@ class Machine:
         with subprocess.Popen(command, env={}, umask=0o022) as process:
             try:
                 wait_for(lambda: _is_cron_idle(process), what="cron has started")
+                # Cron passes LD_PRELOAD on to sendmail, and faketime fails there as another user.
+                self._set_preloaded_library(require_program("/usr/lib/*/libm.so.6", "libc6"))
                 self._set_clock(minute)
                 yield process
             finally:
@@ -190,9 +269,17 @@ class Machine:
         """Return and delete what `OBSERVE` has recorded: for each label, one entry per run."""
         observations: dict[str, list[dict[str, object]]] = {}
         for record in self.path("srv/records").iterdir():
-            observations.setdefault(record.stem, []).append(_read_record(record))
+            observations.setdefault(record.stem, []).append(read_record(record))
             shutil.rmtree(record)
         return observations
+
+    def mails(self) -> list[dict[str, object]]:
+        """Return the mails that the machine's `sendmail` has accepted."""
+        return [read_mail(file.parent) for file in self.path("srv/mails").glob("*/message")]
+
+    def _set_preloaded_library(self, library: str) -> None:
+        self.path("run/preloaded.so").unlink(missing_ok=True)
+        self.path("run/preloaded.so").symlink_to(library)
 
     def _set_clock(self, time: datetime) -> None:
         self.write("run/clock.new", f"{time:%Y-%m-%d %H:%M:%S}\n")
@@ -221,7 +308,7 @@ def _is_cron_idle(bubblewrap: subprocess.Popen[bytes]) -> bool:
     return is_asleep and not descendants(pids[0])
 
 
-def _read_record(record: Path) -> dict[str, object]:
+def read_record(record: Path) -> dict[str, object]:
     """Return one run's observations by name. The name of a variable starts with `$`."""
     files = {file.name: file.read_bytes().decode() for file in record.iterdir()}
     status = dict(line.split(":", 1) for line in files["status"].splitlines())
@@ -239,6 +326,25 @@ def _read_record(record: Path) -> dict[str, object]:
         "command": command,
         "input": files["input"],
         **{f"${name}": value for name, _, value in variables},
+    }
+
+
+def read_mail(record: Path) -> dict[str, object]:
+    """Return what `SENDMAIL_SCRIPT` has recorded about one mail."""
+    message = email.message_from_bytes(
+        (record / "message").read_bytes(), policy=email.policy.default
+    )
+    headers = dict(message.raw_items())
+    pairs, names = getopt.getopt((record / "arguments").read_text().splitlines(), "B:F:f:io:t")
+    options = dict(pairs)
+    recipients = headers["To"] if "-t" in options else ",".join(names)
+    return {
+        "user": (record / "user").read_text().strip(),
+        "recipients": recipients.replace(",", " ").split(),
+        "sender": options.get("-f"),
+        "from": headers["From"],
+        "subject": str(message["Subject"]),
+        "body": message.get_payload(decode=True).decode(),
     }
 
 
