@@ -52,7 +52,8 @@ class _Converter:
 def _convert(value: Any, annotation: Any, info: Any) -> Any:
     """Return a value as the annotated type, or None if Typer must convert it."""
     if info.parser is not None:
-        return None
+        is_omitted_time = value == "" and info.metavar in ("TIME", "DATE")
+        return value if is_omitted_time else None
     if annotation is str and _is_text(value):
         return value
     if annotation == list[str] and isinstance(value, list | tuple) and all(map(_is_text, value)):
