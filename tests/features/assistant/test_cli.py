@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from app.cli.times import local_time
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.cli import Run
@@ -77,5 +78,6 @@ def test_troubleshooting_says_that_the_job_has_succeeded_again(run: Run, tmp_pat
     assert run("import", "history", str(file)).exit_code == 0
     wait_for(lambda: "1 failures" in run("troubleshoot", "default/run").output)
     output = run("troubleshoot", "default/run").output
-    assert f"1 run has succeeded since the latest failure, most recently at {day}T07:05" in output
+    latest = local_time(f"{day}T07:05:00Z")
+    assert f"1 run has succeeded since the latest failure, most recently at {latest}" in output
     assert "Free up disk space" in output

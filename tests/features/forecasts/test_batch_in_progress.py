@@ -9,6 +9,7 @@ from typing import Any
 import httpx
 import pytest
 
+from app.cli.times import local_time
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SystemClock, from_datetime, to_datetime
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.state.messages.executions import Fire, RecordExecutions, StartExecutions
@@ -141,7 +142,8 @@ def test_finished_runs_count_with_their_real_end(night: Night, run: Run, pages: 
     forecast = night.forecast("05:00")
     assert forecast["finished"]
     assert minute_of(forecast["p5"]) == minute_of(forecast["p95"]) == "04:30"
-    assert f"finished at {forecast['p50']}" in run("batch", "--hours", "20:00-06:00").stdout
+    end = local_time(forecast["p50"])
+    assert f"finished at {end}" in run("batch", "--hours", "20:00-06:00").stdout
     shown = pages.open("forecasts.forecasts", batch_by="04:15")
     assert panel_texts(shown, "answer") == [
         "Tonight's batch ended at 04:30, after 04:15. The last job was load."

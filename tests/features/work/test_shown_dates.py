@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from app.cli.times import local_time
 from tests.kit.clocks import SetClock
 from tests.kit.fixtures.cli import server
 from tests.kit.pipeline import Pipeline, at
@@ -70,7 +71,8 @@ def test_status_shows_dates(run, nights):
 
 
 def test_why_shows_the_date_of_a_fire_time(run, nights):
-    assert run("job", "why", "load").stdout.startswith("2027-03-12T02:00:00Z (for 2027-03-11): ")
+    fire_time = local_time("2027-03-12T02:00:00Z")
+    assert run("job", "why", "load").stdout.startswith(f"{fire_time} (for 2027-03-11): ")
     assert "(for 2027-03-19)" in run("job", "why", "extract", "2027-03-20T02:00:00Z").stdout
     assert "(for " not in run("job", "why", "extract", "2027-03-12T05:00:00Z").stdout
     assert "(for " not in run("job", "why", "plain").stdout
