@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from app.writes.fire_times import FireTimes
+from app.writes.followed_jobs import check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
 from app.writes.job_checks import why_git_reverts
 from app.writes.job_parser import JobParser
@@ -235,6 +236,7 @@ class Jobs:
         if (spec, enabled) != (job.spec, job.enabled) and not self._was_accepted(request_id):
             proposed = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
             self._proposer.check(proposed, actor)
+            check_edit(self._view, job, spec, actor)
             # The node's own edits, such as rebalancing, also count only new violations.
             before = job if is_kept or not isinstance(actor, Caller) else None
             self._policies.check_jobs([(spec, enabled)], before)
@@ -380,6 +382,9 @@ class Jobs:
             Refused: the job does not exist, or something refers to it.
         """
         job = known_job(self._view, ref)
+        if self._view.adoption_of(job):  # the refusal must not reveal another team's job
+            self._proposer.check(DeleteJob(id=job.id), actor)
+            check_deletion(self._view, job)
 
         def delete() -> DeleteJob:
             present = known_job(self._view, job.id)

@@ -9,6 +9,7 @@ from msgspec import structs
 from engine.core.value import Record
 from engine.guard.caller import Caller, responsible_user
 from engine.guard.need import Need, StateLookup, needs_on_job
+from engine.model.adoption import CRONTAB_PREFIX
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.ownership import REPOSITORY_PREFIX
 
@@ -31,8 +32,8 @@ def review_of_write(
     known: StateLookup, actor: str, before: Job | None, spec: JobSpec, *, enables: bool
 ) -> Review | None:
     """Return what it means for a job's review that `actor` saves `spec`, or enables the job."""
-    if not isinstance(actor, Caller) or actor.startswith(REPOSITORY_PREFIX):
-        return None  # neither the node nor a Git sync has looked at the pending changes
+    if not isinstance(actor, Caller) or actor.startswith((REPOSITORY_PREFIX, CRONTAB_PREFIX)):
+        return None  # neither the node nor a sync has looked at the pending changes
     person = responsible_user(known, actor) or str(actor)
     need = Need("job:enable", spec.namespace, spec.tags)
     authors = (person,) if actor.access.requires_review(need, person) else ()

@@ -133,6 +133,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "the field grace_period of a command"))
     if spec.target is not None and any(map(_has_max_wait, spec.parts)):
         requirements.append((6, "the field max_wait of a command"))
+    if spec.target is not None and any(map(_has_crontab_options, spec.parts)):
+        requirements.append((7, "the fields conditional and sendmail of a command"))
     if spec.target is not None and any(map(_has_driver_options, spec.parts)):
         requirements.append((5, "a database URL with a parameter other than sslmode"))
     if spec.report and (spec.report.channel or "/" in spec.report.kind):
@@ -197,6 +199,11 @@ def _uses_named_outputs(workflow: Target) -> bool:
 
 def _has_max_wait(spec: JobSpec) -> bool:
     return spec.target is not None and "max_wait" in spec.target.options
+
+
+def _has_crontab_options(spec: JobSpec) -> bool:
+    options = spec.target.options if spec.target else {}
+    return not options.keys().isdisjoint(("conditional", "sendmail", "sendmail_on"))
 
 
 def _has_grace_period(spec: JobSpec) -> bool:

@@ -151,6 +151,7 @@ class Rules:
         self.shows_behavior_in_documents: Final = level >= 7
         self.splits_cold_logs: Final = level >= 7
         self.stores_files: Final = level >= 7
+        self.watches_crontabs: Final = level >= 7
         self.watches_stale_metrics: Final = level >= 7
         self.deletes_anomalies_of_imports: Final = level >= 7
 

@@ -14,6 +14,7 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
+from engine.model.adoption import Adoption
 from engine.model.jobs.job import Job, MissedRunPolicy
 from engine.model.kinds.scaler import ScalerSpec
 from engine.model.machine import Machine
@@ -147,3 +148,12 @@ def runs_at_start(job: Job, now: Instant) -> bool:
         and (spec.starts_us is None or spec.starts_us <= now)
         and (spec.ends_us is None or now < spec.ends_us)
     )
+
+
+def adoption_of(state: State, job: Job) -> Adoption | None:
+    """Return the adopted machine whose crontabs have a job's line, if there is one."""
+    for label in job.spec.labels if state.adoptions else ():
+        name, _, host = label.partition("=")
+        if name == "host" and (adoption := state.adoptions.get(host)):
+            return adoption if job.id in adoption.status.jobs else None
+    return None

@@ -14,6 +14,7 @@ from msgspec import structs
 from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant, JobId, RequestId
 from engine.federation.register import Register
+from engine.model.adoption import Adoption
 from engine.model.backup_progress import BackupProgress
 from engine.model.calendar import Calendar
 from engine.model.circuit import Circuit
@@ -145,6 +146,7 @@ class State:
         has_converted_jobs: whether those marks have been converted to fields of the jobs.
         records_work: whether `work` has replaced the records of earlier releases, which it does at
             the first entry of level 6. `repairs` is one of those; see `released/`.
+        adoptions: the machines whose crontabs are watched, by their label `host`.
         held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
     """
 
@@ -221,6 +223,7 @@ class State:
     has_converted_jobs: bool = False
     records_work: bool = False
     work: WorkLedger = field(default_factory=WorkLedger)
+    adoptions: dict[str, Adoption] = field(default_factory=dict)
     held: dict[str, int] = field(default_factory=dict, compare=False)
     held_by_run: dict[ExecutionId, tuple[str, dict[str, int]]] = field(
         default_factory=dict, compare=False

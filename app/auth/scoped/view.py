@@ -14,6 +14,7 @@ from engine.dispatch.target_names import job_target_name
 from engine.guard.access import Access
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.guard.visibility import visibility_of
+from engine.model.adoption import Adoption
 from engine.model.backup_progress import BackupProgress
 from engine.model.circuit import Circuit
 from engine.model.egress import EgressPolicy
@@ -413,6 +414,16 @@ class VisibleView(View):
         return (
             self._unscoped.delivery_position(subscription) if self.resource(subscription) else None
         )
+
+    def adoptions(self) -> list[Adoption]:
+        """Return the adopted machines whose jobs the caller may see."""
+        adoptions = self._unscoped.adoptions()
+        return [adoption for adoption in adoptions if adoption.namespace in self._visibility.jobs]
+
+    def adoption(self, host: str) -> Adoption | None:
+        """Return an adopted machine, if the caller may see its jobs."""
+        adoption = self._unscoped.adoption(host)
+        return adoption if adoption and adoption.namespace in self._visibility.jobs else None
 
     def sync_state(self, repository: str) -> RepositorySyncState:
         resource = self.resource(key_of(REPOSITORY, "", repository))

@@ -35,6 +35,7 @@ from app.features.advice.step_runs import coming_step_runs
 from app.features.canaries.trials import move_conflicts
 from app.features.notifications.rules import deadlines, rules_of
 from app.node.services import Services
+from app.writes.followed_jobs import followed_machine
 from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
 from engine.core.ids import Instant
@@ -493,6 +494,7 @@ class PlannedWeek:
         times, spec = times_of_day(job.spec.timing), job.spec
         reasons = {
             "they have the fire times of an upstream job": spec.follows_upstream,
+            "they follow their lines in a crontab": followed_machine(self._view, job),
             "their success triggers other jobs": starts_others(self._view, job),
             "the schedule is not a single cron expression": not times or spec.schedule_inputs,
             "a dependent job is not selected or cannot follow": job.id not in self._leading,

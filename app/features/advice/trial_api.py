@@ -20,6 +20,7 @@ from app.features.canaries.trials import move_obstacle, start_delay_us
 from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job as JobShape
 from app.node.services import Services
+from app.writes.followed_jobs import followed_file
 from app.writes.followers import allows_trial
 from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, MINUTE_US
@@ -130,6 +131,8 @@ def _why_no_trial(services: Services, job: Job) -> str:
         return "it is disabled; enable it first"
     if repository_of(services.context.view, job):
         return "it is managed in Git; change its schedule there"
+    if crontab := followed_file(services.context.view, job):
+        return f"it follows its line in {crontab}; change its schedule there"
     if not allows_trial(services.context.view, job):
         return "it has covers, or is in a chain that shares one schedule; edit its schedule instead"
     is_shared = job.spec.runs_elsewhere or job.spec.region_config

@@ -6,11 +6,13 @@ FEATURE = Feature(
     routes=(
         Routes("history_api:router", under=("/api/v1/history",)),
         Routes("api:router", under=("/api/v1/imports",)),
+        Routes("adoption.api:router", under=("/api/v1/adoptions",)),
         Routes("exports_api:router", under=("/api/v1/exports",)),
     ),
     commands=(
         Command("import", "cli:app", Heading.START),
-        Command("cron", "cron_cli:app", Heading.START),
+        Command("cron", "adoption.cli:app", Heading.START),
     ),
     pages=("import_wizard", "import_history", "import_jobs"),
+    alarms="alarms:alarms",
 )

@@ -14,11 +14,11 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from app.config.machine import uses_cronie
-from app.features.imports.cron_switch import UNITS
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.systemd_units import Unit, UnitId, units_of
 from engine.dispatch.commands.launch import PATH, system_environment
 
+UNITS: Final = ("cron", "crond", "cronie")
 CRONIE_PATH: Final = "/usr/bin:/bin:/usr/sbin:/sbin"
 """cronie's built-in `PATH` since version 1.7. Before, it was that of Debian's cron."""
 SYSTEMD_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

@@ -10,6 +10,7 @@ from app.api.deps import job_response
 from app.api.fire_times import FIRES_PREVIEWED, effect_document, timing_document
 from app.features.jobs.schemas import EditedJob, EditEffect, Job, ListedJob, RecentRun
 from app.node.services import Services
+from app.writes.followed_jobs import followed_file
 from app.writes.job_checks import repository_of, why_git_reverts
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant
@@ -53,6 +54,8 @@ def add_compact_forms(
         if defaulted := defaulted_fields(job.spec):
             entry["defaulted"] = defaulted
         entry["is_in_git"] = repository_of(services.context.view, job) is not None
+        if crontab := followed_file(services.context.view, job):
+            entry["followed_crontab"] = crontab
         entry["is_enabled_by_git"] = bool(
             why_git_reverts(services.context.view, job, enabled=False)
         )

@@ -339,6 +339,8 @@ class ListedJob(Job):
     """With `compact`, whether a Git repository has the job's document."""
     is_enabled_by_git: NotRequired[bool]
     """With `compact`, whether a Git sync would enable the job again if it were disabled."""
+    followed_crontab: NotRequired[str]
+    """With `compact`, the crontab whose line the job follows, if there is one."""
 
 
 class Jobs(ResponseModel):

@@ -18,6 +18,7 @@ from app.features.notifications.alerts import (
 from app.features.notifications.downtime import DowntimeTracker
 from app.features.notifications.rules import Rule, rules_of
 from app.features.notifications.run_alerts import (
+    early_exit_alert,
     loss_alert,
     output_alert,
     rollback_alert,
@@ -36,6 +37,7 @@ from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import is_step
 from engine.state.messages import Committed
+from engine.state.messages.adoptions import EarlyExitNoted
 from engine.state.messages.canaries import CanaryEnded
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.incidents import IncidentChanged
@@ -122,6 +124,8 @@ class AlertCollector:
                     self._examine_warnings(event, committed.at, committed.index)
             elif type(event) is ExecutionEnded or type(event) is FiresSkipped:
                 self._examine(event, committed.at, committed.index)
+            elif type(event) is EarlyExitNoted:
+                self._remember(early_exit_alert(event, committed.at), committed.index)
             elif type(event) is CanaryEnded and not event.is_promoted:
                 is_automatic = any(node.node == committed.actor for node in self._view.nodes())
                 if is_automatic:

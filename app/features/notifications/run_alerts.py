@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Sequence
 from typing import Final
 
@@ -22,13 +23,14 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.cause import LOG_METHODS, Cause
 from engine.model.runs.context import fire_time_key
-from engine.model.runs.execution import AttemptOutcome, Execution, Status, Trigger
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.released_causes import released_causes
 from engine.model.targets import is_login
 from engine.model.workflows.workflow import is_step
 from engine.state.event_documents import approximate_duration
+from engine.state.messages.adoptions import EarlyExitNoted
 from engine.state.messages.canaries import CanaryEnded
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.view import View
@@ -37,6 +39,8 @@ _SERVER: Final = re.compile(r"(?:://(?:[^\s/@]*@)?|\bconnect to )([\w.-]+)")
 """Matches a server's name in a line of a log, which masking may remove."""
 _TARGET_DOWN_CODES: Final = frozenset({0, 502, 503, 504})
 """Status codes that suggest that the target is down; 0 stands for no response."""
+_NOT_EXECUTABLE: Final = 126
+"""From this exit status on, the shell reports a missing program or a signal."""
 
 
 def loss_alert(view: View, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> Alert:
@@ -87,9 +91,21 @@ def _ending_alert(view: View, event: ExecutionEnded, seen_us: Instant) -> Alert:
     if result is not None and result.injected and result.is_injected_failure:
         name = result.injected.experiment
         cause = f"an earlier attempt failed, and the experiment {name} failed the last one"
+    if result is not None and _is_silent_exit(job, result) and view.adoption_of(job):
+        setting = f"dispatch.command.success_codes=[0,{result.status_code}]"
+        cause += f" without output; if that is intended, run {_set_command(job, setting)}"
     if step := _calling_step(view, job, run):
         cause = f"{step}: {cause}"
     return run_alert(job, run, cause, seen_us, _failure_group(event))
+
+
+def _is_silent_exit(job: Job, result: AttemptResult) -> bool:
+    """Return whether a command failed with a status that scripts often choose on purpose."""
+    return 0 < result.status_code < _NOT_EXECUTABLE and job.spec.as_cron and not result.response
+
+
+def _set_command(job: Job, setting: str) -> str:
+    return f"chronosctl job set {name_of(job)} {shlex.quote(setting)}"
 
 
 def _failure_group(event: ExecutionEnded) -> AlertGroup:
@@ -265,6 +281,25 @@ def output_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
         title=f"Output of {name_of(job)}{host}",
         cause=f"the run failed: {error}" if error else notice.cause,
         mail_output=job.spec.mail_output if is_login(job.spec.target) else True,
+    )
+
+
+def early_exit_alert(event: EarlyExitNoted, seen_us: Instant) -> Alert:
+    """Build the one notice about a line that ends at a condition. It goes where failures do."""
+    command = _set_command(event.job, "dispatch.command.conditional=false")
+    return job_alert(
+        AlertKind.SUCCEEDED,
+        IncidentIdentity(topic=Topic.OUTPUT, subject=event.execution_id),
+        event.job,
+        f"ended early on {event.host}",
+        at=seen_us,
+        observed_at=seen_us,
+        cause=(
+            "its lock was taken, or its check was not met. Such runs succeed, and are not reported "
+            f"again. To make them fail, run {command}"
+        ),
+        execution_id=event.execution_id,
+        mail_output=True,
     )
 
 

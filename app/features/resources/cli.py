@@ -55,6 +55,7 @@ from app.features.sql.schemas import QueryRequest
 from app.features.templates.schemas import TemplateDocument
 from app.features.workflows.schemas import WorkflowDocument
 from app.formats.workflow_text import workflow_source_text
+from engine.core.english import counted
 from engine.model.jobs.job_references import creation_order
 from engine.model.kinds import KINDS
 from engine.model.validation.reader import one_of
@@ -157,7 +158,10 @@ def _result_table(client: ApiClient, entries: list[FileDocument], results: list[
 
 
 def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | None) -> list[str]:
-    """Return the jobs to prune, each before those that it refers to. Git prunes its own."""
+    """Return the jobs to prune, each before those that it refers to.
+
+    Git and followed crontabs remove their own.
+    """
     kept = {row["name"] for row in apply_all(client, entries, dry_run=True) if is_job(row)}
     for document in (entry.document for entry in entries if is_job(entry.document)):
         if former := document.get("renamed_from"):
@@ -166,9 +170,20 @@ def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | No
         job
         for namespace in sorted({name.partition("/")[0] for name in kept})
         for job in client.jobs.list(namespace=namespace, host=host, compact=True)
-        if reference(job) not in kept and not job["is_in_git"]
+        if reference(job) not in kept and not (job["is_in_git"] or job.get("followed_crontab"))
     ]
+    _warn_about_adopted_jobs(jobs)
     return [reference(jobs[index]) for index in reversed(creation_order(jobs))]
+
+
+def _warn_about_adopted_jobs(jobs: list[Any]) -> None:
+    adopted = [job for job in jobs if job["enabled"] and job["tags"].get("source") == "crontab"]
+    for host in sorted({job["tags"].get("origin-host", "") for job in adopted} - {""}):
+        count = sum(job["tags"].get("origin-host") == host for job in adopted)
+        print_warning(
+            f"pruning deletes {counted(count, 'job')} from the crontabs of {host}. If cron is off "
+            "there, nothing runs those lines until chronosctl cron adopt or cron restore"
+        )
 
 
 def _prune(client: ApiClient, name: str) -> str:

@@ -44,7 +44,10 @@ INCOMPLETE: Final = {
 _ADMINISTRATORS_KINDS: Final = ("exception", "experiment", "scaler")
 """The kinds in a namespace that its operators do not manage, so their export may lack them."""
 _COMPUTED: Final = {
-    "job": (*SET_BY_CHRONOS, "recent_runs", "compact", "is_in_git", "is_enabled_by_git"),
+    "job": (
+        *SET_BY_CHRONOS,
+        *("recent_runs", "compact", "is_in_git", "is_enabled_by_git", "followed_crontab"),
+    ),
     "calendar": (*READ_ONLY, "closed", "spans", "through", "events", "warnings", "jobs"),
     "query": (*READ_ONLY, "owner", "built_in"),
     "template": (),

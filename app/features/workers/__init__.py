@@ -5,7 +5,7 @@ import re
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("executions", "logs"),
+    requires=("executions", "imports", "logs"),
     routes=(
         Routes(
             "callbacks_api:router",

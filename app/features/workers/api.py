@@ -19,6 +19,7 @@ from app.features.workers.exchange import (
     CLAIM_MAX,
     REPORT_MAX,
     WAIT_S_MAX,
+    AdoptedHost,
     Claim,
     LogUpload,
     Register,
@@ -163,9 +164,22 @@ async def claim_runs(request: Request, name: str) -> Reply[HandedOver]:
         name, claim, actor_of(request), request.is_disconnected
     )
     own = [node.peers.url(member) for member in node.view.nodes() if member.node == node.id]
-    claimed = msgspec.structs.replace(claimed, nodes=tuple(map(str, own + node.peers.urls())))
+    claimed = msgspec.structs.replace(
+        claimed,
+        nodes=tuple(map(str, own + node.peers.urls())),
+        adoption=_adopted_host(node.view, name, actor_of(request)),
+    )
     body = msgspec.json.encode({"success": True, "data": claimed, "error": None})
     return Reply(body, media_type="application/json")
+
+
+def _adopted_host(view: View, name: str, actor: str) -> AdoptedHost | None:
+    worker = view.worker(name)
+    labels = dict(label.split("=", 1) for label in worker.labels) if worker else {}
+    adoption = view.adoption(labels.get("host", ""))
+    if adoption is None or (adoption.worker, adoption.worker_key) != (name, actor):
+        return None
+    return AdoptedHost(adoption.host, adoption.root, adoption.adopted_us)
 
 
 @router.post(

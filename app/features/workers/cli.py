@@ -11,6 +11,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
+from app.cli.times import local_time
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -68,6 +69,6 @@ def _missing(missing: list[types.MissingWorker]) -> Iterator[str]:
     for demand in missing:
         runs = counted(demand["runs"], "run waits", "runs wait")
         yield (
-            f"{runs} since {demand['since']} for a worker with {demand['labels']}, but none is "
-            "available"
+            f"{runs} since {local_time(demand['since'])} for a worker with {demand['labels']}, "
+            "but none is available"
         )

@@ -56,6 +56,14 @@ class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     holds: tuple[HeldAttempt, ...] = ()
 
 
+class AdoptedHost(msgspec.Struct, frozen=True):
+    """The machine whose crontabs a worker must report. They are reported anew for each adoption."""
+
+    host: str
+    root: str
+    adopted_us: int
+
+
 class ClaimResponse(msgspec.Struct, frozen=True):
     """The response to a worker's claim: the runs to start and the attempts to stop.
 
@@ -71,6 +79,7 @@ class ClaimResponse(msgspec.Struct, frozen=True):
     fenced: tuple[HeldAttempt, ...] = ()
     lease_s: float = 0.0
     nodes: tuple[str, ...] = ()
+    adoption: AdoptedHost | None = None
 
 
 class FinishedCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

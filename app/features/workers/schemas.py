@@ -122,6 +122,8 @@ class HandedOver(ResponseModel):
     """Seconds from the request until the lease of the `fenced` attempts expires."""
     nodes: NotRequired[list[str]]
     """The advertised URLs of the cluster's current nodes."""
+    adoption: NotRequired[dict[str, Any] | None]
+    """The adopted machine whose crontabs the worker must report, if any."""
 
 
 class WorkerReport(ApiModel):

@@ -46,7 +46,7 @@ from engine.guard.need import job_of_run, target_needs
 from engine.logs.store import LogStore
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Guarantee
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.state.allowed_workers import worker_refusal
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
@@ -286,6 +286,9 @@ class WorkerService:
         )
         if job.spec.reads_upstream_files and (files := self._files()):
             order = structs.replace(order, upstream=await files.upstream_of(request))
+        if execution.trigger is Trigger.SCHEDULE and (adoption := self._view.adoption_of(job)):
+            is_first_attempt = execution.attempt == 1  # cron does not retry what Chronos began
+            order = structs.replace(order, cron_root=adoption.root if is_first_attempt else "")
         needs_files = any(not file.is_absent for file in order.upstream or ())
         if worker.version in VERSIONS_WITHOUT_FILES and (order.code or needs_files):
             reason = f"it needs code or files; upgrade the worker {name}"
@@ -327,6 +330,14 @@ class WorkerService:
             ChronosError: there is no leader. The worker must send the whole report again.
         """
         self._note(name, actor)
+        if left_to_cron := tuple(
+            (ended.execution_id, ended.attempt)
+            for ended in report.ended
+            if ended.ran.is_left_to_cron
+        ):
+            await self._propose(ReportAttempts(worker=name, left_to_cron=left_to_cron), actor)
+            started = tuple(ended for ended in report.ended if not ended.ran.is_left_to_cron)
+            report = structs.replace(report, ended=started)
         results = await self._results(name, report)
         if len(results) < len(report.ended):  # another node may have just assigned these runs
             await self._proposer.barrier()

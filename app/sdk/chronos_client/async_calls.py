@@ -20,6 +20,60 @@ if TYPE_CHECKING:
     from . import types
 
 
+class AsyncAdoptions(AsyncAsking):
+    """The methods of `client.adoptions`."""
+
+    async def report_crontabs(
+        self, host: str, document: types.CrontabReport, *, idempotency_key: str | None = None
+    ) -> types.CrontabReportTaken:
+        """Report the crontabs of an adopted machine. Only the worker of that machine may do
+        this.
+        """
+        result: types.CrontabReportTaken = await self._asks(
+            "POST", f"/api/v1/adoptions/{host}/report", document=document, key=idempotency_key
+        )
+        return result
+
+    async def list(self) -> types.AdoptedMachines:
+        """List the machines whose crontabs are watched."""
+        result: types.AdoptedMachines = await self._asks("GET", "/api/v1/adoptions")
+        return result
+
+    async def adopt_machine(
+        self,
+        host: str,
+        document: types.AdoptionRequest,
+        *,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.AdoptionResult:
+        """Have the worker with this label `host` watch its machine's crontabs and its cron.
+
+        With `follow`, each line gets an enabled job, and from then on that worker's reports
+        create, update and disable those jobs. `chronosctl cron adopt` also stops cron.
+        """
+        result: types.AdoptionResult = await self._asks(
+            "PUT",
+            f"/api/v1/adoptions/{host}",
+            {"dry_run": dry_run},
+            document=document,
+            key=idempotency_key,
+        )
+        return result
+
+    async def release_machine(
+        self, host: str, *, idempotency_key: str | None = None
+    ) -> types.MachineReleased:
+        """Stop watching a machine, and disable the jobs that follow its crontabs.
+
+        `chronosctl cron restore` also disables copied lines, and starts cron.
+        """
+        result: types.MachineReleased = await self._asks(
+            "DELETE", f"/api/v1/adoptions/{host}", key=idempotency_key
+        )
+        return result
+
+
 class AsyncAssistant(AsyncAsking):
     """The methods of `client.assistant`."""
 
@@ -4417,6 +4471,7 @@ class AsyncCalls(AsyncAsking):
 
     def __init__(self, asks: AsyncAsks):
         super().__init__(asks)
+        self.adoptions = AsyncAdoptions(asks)
         self.assistant = AsyncAssistant(asks)
         self.attestations = AsyncKind[
             "types.AttestationRequest", "types.AttestationRequestPatch", "types.Attestation"

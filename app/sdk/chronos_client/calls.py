@@ -18,6 +18,60 @@ if TYPE_CHECKING:
     from . import types
 
 
+class Adoptions(Asking):
+    """The methods of `client.adoptions`."""
+
+    def report_crontabs(
+        self, host: str, document: types.CrontabReport, *, idempotency_key: str | None = None
+    ) -> types.CrontabReportTaken:
+        """Report the crontabs of an adopted machine. Only the worker of that machine may do
+        this.
+        """
+        result: types.CrontabReportTaken = self._asks(
+            "POST", f"/api/v1/adoptions/{host}/report", document=document, key=idempotency_key
+        )
+        return result
+
+    def list(self) -> types.AdoptedMachines:
+        """List the machines whose crontabs are watched."""
+        result: types.AdoptedMachines = self._asks("GET", "/api/v1/adoptions")
+        return result
+
+    def adopt_machine(
+        self,
+        host: str,
+        document: types.AdoptionRequest,
+        *,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.AdoptionResult:
+        """Have the worker with this label `host` watch its machine's crontabs and its cron.
+
+        With `follow`, each line gets an enabled job, and from then on that worker's reports
+        create, update and disable those jobs. `chronosctl cron adopt` also stops cron.
+        """
+        result: types.AdoptionResult = self._asks(
+            "PUT",
+            f"/api/v1/adoptions/{host}",
+            {"dry_run": dry_run},
+            document=document,
+            key=idempotency_key,
+        )
+        return result
+
+    def release_machine(
+        self, host: str, *, idempotency_key: str | None = None
+    ) -> types.MachineReleased:
+        """Stop watching a machine, and disable the jobs that follow its crontabs.
+
+        `chronosctl cron restore` also disables copied lines, and starts cron.
+        """
+        result: types.MachineReleased = self._asks(
+            "DELETE", f"/api/v1/adoptions/{host}", key=idempotency_key
+        )
+        return result
+
+
 class Assistant(Asking):
     """The methods of `client.assistant`."""
 
@@ -4355,6 +4409,7 @@ class Calls(Asking):
 
     def __init__(self, asks: Asks):
         super().__init__(asks)
+        self.adoptions = Adoptions(asks)
         self.assistant = Assistant(asks)
         self.attestations = Kind[
             "types.AttestationRequest", "types.AttestationRequestPatch", "types.Attestation"

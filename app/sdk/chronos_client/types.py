@@ -30,6 +30,63 @@ class AcceptedRestart(TypedDict):
     node_id: str
 
 
+class AdoptedLine(TypedDict):
+    """A followed line, and what the adoption does to its job."""
+
+    file: str
+    line: int
+    job: str
+    action: Literal["new", "changed", "unchanged"]
+
+
+class AdoptedMachine(TypedDict):
+    """A machine whose crontabs Chronos runs, as its worker last reported it."""
+
+    host: str
+    namespace: str
+    worker: str
+    follow: bool
+    """Whether the jobs follow the crontabs. Otherwise, they were copied once."""
+    root: str
+    timezone: str
+    """The time zone that replaces the machine's own, if any."""
+    encoding: str
+    adopted_at: str | None
+    is_cron_running: bool
+    jobs: list[str]
+    """The jobs whose lines exist, as `namespace/name`."""
+    removed_jobs: list[str]
+    """The jobs whose lines were removed."""
+    changed_files: list[str]
+    """The crontabs that differ from their copy, if they are not followed."""
+    problems: list[LineProblem]
+
+
+class AdoptedMachines(TypedDict):
+    """The adopted machines, sorted by host."""
+
+    adoptions: list[AdoptedMachine]
+
+
+class AdoptionRequest(TypedDict):
+    """A machine to adopt, as sent by `chronosctl cron adopt`."""
+
+    crontabs: dict[str, Any]
+    """The machine's crontabs, as they are now."""
+    namespace: NotRequired[str]
+    follow: NotRequired[bool]
+    root: NotRequired[str]
+    timezone: NotRequired[str]
+    encoding: NotRequired[str]
+
+
+class AdoptionResult(TypedDict):
+    """The lines of an adopted machine that run, and the problems of the others."""
+
+    lines: list[AdoptedLine]
+    problems: list[LineProblem]
+
+
 class AdviceBackTest(TypedDict):
     """How a recommendation performed on runs that were not used to derive it.
 
@@ -2251,6 +2308,17 @@ class Command(TypedDict):
     """
     user: NotRequired[str]
     """The user to run the command as. Defaults to the user that runs the node or worker."""
+    conditional: NotRequired[bool]
+    """Whether a command with as_cron succeeds if it ends silently at a condition: flock -n
+    finds its lock taken, a check such as mountpoint fails before &&, or a final grep finds
+    nothing.
+    """
+    sendmail: NotRequired[str]
+    """The recipients to whom the worker mails the output with its machine's sendmail, as cron
+    does. Without that program, nothing is mailed.
+    """
+    sendmail_on: NotRequired[Literal["output", "failure"]]
+    """Whether sendmail gets all output, or only that of a run whose exit status is not 0."""
     mode: NotRequired[Literal["host", "sandbox"]]
     """How the command is isolated. host: not at all, as with cron. sandbox: it sees only the
     machine's programs and the paths listed here.
@@ -2283,6 +2351,9 @@ class CommandPatch(TypedDict):
     labels: NotRequired[dict[str, str | None] | None]
     max_wait: NotRequired[str | None]
     user: NotRequired[str | None]
+    conditional: NotRequired[bool | None]
+    sendmail: NotRequired[str | None]
+    sendmail_on: NotRequired[Literal["output", "failure"] | None]
     mode: NotRequired[Literal["host", "sandbox"] | None]
     network: NotRequired[bool | None]
     read: NotRequired[list[str] | None]
@@ -2738,6 +2809,19 @@ class Credentials(TypedDict):
 
     user: str
     password: str
+
+
+class CrontabReport(TypedDict):
+    """A worker's report of its machine's crontabs."""
+
+    session: str
+    crontabs: dict[str, Any]
+
+
+class CrontabReportTaken(TypedDict):
+    """The number of lines and files in a worker's report that cannot run."""
+
+    problems: int
 
 
 class DeadLetter(TypedDict):
@@ -5926,6 +6010,15 @@ class LeftOutWork(TypedDict):
     reason: str
 
 
+class LineProblem(TypedDict):
+    """Why a line of a crontab does not run."""
+
+    file: str
+    line: int
+    """The line's number, or 0 for the whole file."""
+    reason: str
+
+
 class ListedJob(TypedDict):
     """A job as shown in a list.
 
@@ -6116,6 +6209,8 @@ class ListedJob(TypedDict):
     """With `compact`, whether a Git repository has the job's document."""
     is_enabled_by_git: NotRequired[bool]
     """With `compact`, whether a Git sync would enable the job again if it were disabled."""
+    followed_crontab: NotRequired[str]
+    """With `compact`, the crontab whose line the job follows, if there is one."""
 
 
 class Load(TypedDict):
@@ -6267,6 +6362,12 @@ class LoggedOut(TypedDict):
 
     user: str
     everywhere: bool
+
+
+class MachineReleased(TypedDict):
+    """Confirmation that a machine is no longer watched."""
+
+    host: str
 
 
 class ManualPage(TypedDict):

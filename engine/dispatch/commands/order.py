@@ -30,6 +30,8 @@ LeaseEnd: TypeAlias = Callable[[], float]
 DEFAULT_VARIABLES: Final = {"PYTHONUNBUFFERED": "1"}
 """The variables that a job can replace. Python would otherwise hold back what it prints to a pipe,
 and lose it if the command is terminated."""
+_CLUSTER_OPTIONS: Final = ("max_wait", "conditional")
+"""The options that the cluster applies. Workers of earlier releases would refuse them."""
 
 
 class UpstreamFile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -58,6 +60,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     `merges_streams` sends both streams through one pipe, which keeps their exact order.
     `dates` has the variables for the run's date and period. `code` is the hash of the job's code.
     `upstream` is None unless the command reads the files of earlier work.
+    `cron_root` is set for a fire time of an adopted line, to the root directory of its machine.
+    `written_command` is for the subject of a mail, because `options` have its guards marked.
     """
 
     execution_id: ExecutionId
@@ -81,6 +85,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     dates: dict[str, str] = {}
     code: str = ""
     upstream: tuple[UpstreamFile, ...] | None = None
+    cron_root: str = ""
+    written_command: str = ""
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -140,6 +146,7 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
         hint: a likely cause, which is added to the error if the command failed.
         is_lost: whether the command was terminated because its lease expired, which is not its
             failure.
+        is_left_to_cron: whether the command was not started because cron runs its line.
         step_output: the encoded standard output, if the request asked for it.
         report: the log's size, the cause of a failure, and the values in `CHRONOS_OUTPUT`.
     """
@@ -157,6 +164,7 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     limits: str = ""
     hint: str = ""
     is_lost: bool = False
+    is_left_to_cron: bool = False
     step_output: str = ""
     report: AttemptReport = NO_REPORT
 
@@ -211,13 +219,16 @@ def order_of(request: Request) -> Order:
     """Build the request that tells a node or worker to run an attempt of a command job."""
     execution, spec = request.execution, request.job.spec
     assert spec.target is not None
-    # The cluster enforces `max_wait`, and workers of earlier releases would refuse it.
-    options = {name: value for name, value in spec.target.options.items() if name != "max_wait"}
+    options = {
+        name: value for name, value in spec.target.options.items() if name not in _CLUSTER_OPTIONS
+    }
     if request.job.keeps(Behavior.SHEBANG_IS_COMMENT) and options.get("run", "").startswith("#!"):
         options["run"] = " " + options["run"]
     as_cron = spec.as_cron and spec.protocol == "command"
     # With retries or its own success codes, a job has said what a failed guard means.
     has_guards = as_cron and spec.retry_policy.max_attempts == 1 and "success_codes" not in options
+    if has_guards:
+        options = with_marked_guards(options, is_conditional=spec.is_conditional)
     return Order(
         execution_id=execution.id,
         attempt=execution.attempt,
@@ -226,7 +237,7 @@ def order_of(request: Request) -> Order:
         name=spec.name,
         scheduled_us=execution.scheduled_us,
         timeout_us=spec.timeout_us,
-        options=with_marked_guards(options) if has_guards else options,
+        options=options,
         needs_slot=not as_cron,
         secrets=dict(request.secrets),
         sensitive=request.sensitive,
@@ -239,6 +250,7 @@ def order_of(request: Request) -> Order:
         tolerates_gaps=request.discards_output and not reads_body(spec),
         dates=_date_variables(request, options.get("env") or {}),
         code=spec.code.digest if spec.code else "",
+        written_command=spec.target.options["run"] if "sendmail" in options else "",
     )
 
 

@@ -15,7 +15,7 @@ from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.dispatch.commands import CommandSettings, Order, Ran, order_of
-from engine.dispatch.commands.guards import GUARD_STATUS
+from engine.dispatch.commands.guards import CONDITION_STATUS, GUARD_STATUS
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.order import LeaseEnd, UpstreamFile
 from engine.dispatch.commands.runner import CommandRunner
@@ -144,8 +144,13 @@ def result_of_run(
     spec = request.job.spec
     if spec.as_cron and spec.target and order.options["run"] != spec.target.options["run"]:
         command = command.model_copy(update={"run": spec.target.options["run"]})
+        is_harmless = not (ran.written or request.gates_others)
         if ran.exit_status == GUARD_STATUS:
-            ran = structs.replace(ran, exit_status=1 if ran.written or request.gates_others else 0)
+            ran = structs.replace(ran, exit_status=0 if is_harmless else 1)
+        elif ran.exit_status == CONDITION_STATUS and spec.is_conditional:
+            ran = structs.replace(ran, exit_status=1)
+            if is_harmless:
+                command = command.model_copy(update={"success_codes": (0, 1)})
     status = _status(ran)
     error = error_of(ran, command.success_codes, order.timeout_us)
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS

@@ -513,6 +513,12 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return self.as_cron and bool(self.labels)
 
     @property
+    def is_conditional(self) -> bool:
+        """Whether the command succeeds if it ends at a condition. Success codes replace that."""
+        options = self.target.options if self.target and self.as_cron else {}
+        return "conditional" in options and "success_codes" not in options
+
+    @property
     def url(self) -> str:
         """The job's target address: a URL, "report:weekly", or "http:etl/name/run".
 

@@ -28,6 +28,7 @@ class Reason(StrEnum):
     REPLACED = "replaced"
     RESIDENCY = "residency"
     OTHER_REGION = "other_region"
+    LEFT_TO_CRON = "left_to_cron"
     TOO_LATE = "too_late"
     NOT_MONITORED = "not_monitored"
     SUSPENDED = "suspended"

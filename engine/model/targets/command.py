@@ -20,6 +20,9 @@ _LABEL: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._/-]{0,126}[A-Za-z0-9])?")
 HOST_SYSTEM_PATHS: Final = ("/proc", "/sys", "/dev", "/run", "/var/run")
 """The directories with a host's devices and service sockets, which sandboxes may not mount."""
 
+RECIPIENT_LIST: Final = r"\w[\w.+%=@-]*([ ,]+\w[\w.+%=@-]*)*"
+"""Matches users and addresses, none of which a program could take for an option."""
+
 Mode = Literal["host", "sandbox"]
 Path = Annotated[str, Field(max_length=4_000)]
 
@@ -38,6 +41,14 @@ class Command(Line):
     default."""
     user: Annotated[str, Field(pattern=r"^([A-Za-z_][A-Za-z0-9_.-]{0,63}\$?)?$")] = ""
     """The user to run the command as. Defaults to the user that runs the node or worker."""
+    conditional: bool = False
+    """Whether a command with as_cron succeeds if it ends silently at a condition: flock -n finds
+    its lock taken, a check such as mountpoint fails before &&, or a final grep finds nothing."""
+    sendmail: Annotated[str, Field(pattern=rf"^({RECIPIENT_LIST})?$", max_length=1_000)] = ""
+    """The recipients to whom the worker mails the output with its machine's sendmail, as cron
+    does. Without that program, nothing is mailed."""
+    sendmail_on: Literal["output", "failure"] = "output"
+    """Whether sendmail gets all output, or only that of a run whose exit status is not 0."""
     mode: Mode = "host"
     """How the command is isolated. host: not at all, as with cron. sandbox: it sees only the
     machine's programs and the paths listed here."""
@@ -107,6 +118,15 @@ class Command(Line):
                         f"the option {name} applies only to a sandboxed command; "
                         "write mode: sandbox"
                     )
+        return self
+
+    @model_validator(mode="after")
+    def _check_sendmail(self) -> Self:
+        if self.sendmail and not (self.labels and self.mode == "host"):
+            raise ValueError(
+                "the option sendmail applies only to a command on a worker, outside a sandbox; "
+                "use mail_output instead"
+            )
         return self
 
 

@@ -84,7 +84,8 @@ class ReportAttempts(Command, frozen=True, kw_only=True):
     """Record results and output of attempts, from a worker or, without one, from targets.
 
     The result lists the reports that match no running attempt of the reporter, as indexes into
-    `results` followed by `said`.
+    `results` followed by `said`. `left_to_cron` has the attempts that the worker did not start,
+    because its machine's cron was running their lines.
     """
 
     LEVEL = 3
@@ -94,6 +95,7 @@ class ReportAttempts(Command, frozen=True, kw_only=True):
     worker: str = ""
     results: tuple[AttemptResult, ...] = ()
     said: tuple[AttemptOutput, ...] = ()
+    left_to_cron: tuple[tuple[ExecutionId, int], ...] = ()
 
 
 class NoteWorkers(Command, frozen=True, kw_only=True):

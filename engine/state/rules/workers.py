@@ -20,6 +20,7 @@ from engine.model.runs.execution import (
     Lease,
     Status,
 )
+from engine.model.runs.reason import Reason
 from engine.state import caps
 from engine.state.broadcast import why_stranded
 from engine.state.machines import jobs_due_at_boot, on_machine
@@ -40,6 +41,7 @@ from engine.state.messages.workers import (
     WorkersHeard,
 )
 from engine.state.node_leases import is_on_node
+from engine.state.rules.adoptions import note_early_exit
 from engine.state.rules.attempts import finish_attempt, lose_attempt, recordable_result
 from engine.state.rules.cleanup import time_out
 from engine.state.rules.endings import end_execution
@@ -268,6 +270,8 @@ def report(state: State, command: ReportAttempts, context: Context) -> Decision:
         if reported.outcome is AttemptOutcome.LOST and context.rules.accepts_reported_losses:
             yield from lose_attempt(state, execution, context, reported.error, reported=reported)
         else:
+            if state.adoptions:
+                yield from note_early_exit(state, execution, reported)
             yield from finish_attempt(state, execution, reported, context)
     for position, output in enumerate(command.said, len(command.results)):
         execution = _find_reported_run(
@@ -283,6 +287,12 @@ def report(state: State, command: ReportAttempts, context: Context) -> Decision:
             text = append_output(execution.said, output.text)
         updated = structs.replace(execution, said=text, lease=lease)
         yield RunReported(execution=updated, text=output.text)
+    for execution_id, attempt in command.left_to_cron:
+        if run := _find_reported_run(state, command.worker, execution_id, attempt, context):
+            job, reason = state.dispatched_version(run), f"left to cron, which runs on {run.node}"
+            yield end_execution(
+                job, run, Status.SKIPPED, reason, context.at, code=Reason.LEFT_TO_CRON
+            )
     return Accepted(value=late)
 
 

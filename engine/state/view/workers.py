@@ -6,8 +6,11 @@ from collections.abc import Iterable
 
 from engine.core.ids import Instant
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+from engine.model.adoption import Adoption
+from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution
 from engine.state.broadcast import pinned_worker
+from engine.state.machines import adoption_of
 from engine.state.view.position import BaseView
 from engine.state.worker_registry import Worker
 from engine.state.workers import (
@@ -40,6 +43,19 @@ class WorkerView(BaseView):
     def worker(self, name: str) -> Worker | None:
         """Return the worker with this name, or None."""
         return self._state.workers.known.get(name)
+
+    def adoptions(self) -> list[Adoption]:
+        """Return the machines whose crontabs are watched."""
+        with self._lock:
+            return list(self._state.adoptions.values())
+
+    def adoption(self, host: str) -> Adoption | None:
+        """Return the adopted machine with this label `host`, or None."""
+        return self._state.adoptions.get(host)
+
+    def adoption_of(self, job: Job) -> Adoption | None:
+        """Return the adopted machine whose crontabs have a job's line, or None."""
+        return adoption_of(self._state, job)
 
     def is_bound_to_worker(self, execution: Execution) -> bool:
         """Return whether a run is pinned to one worker, and holds no semaphore to pass on."""

@@ -14,11 +14,16 @@ CASES = {
     "import_jobs": Case(
         "imports/crontab?direct=true&dry_run=true", b"0 3 * * * curl http://backup.test/\n"
     ),
+    "adopt_machine": Case("adoptions/absent?dry_run=true", {"crontabs": {}}, status=409),
+    "release_machine": Case("adoptions/absent", status=404),
+    "report_crontabs": Case(
+        "adoptions/absent/report", {"session": "s", "crontabs": {}}, status=404
+    ),
     "export_jobs": Case("exports/crontab"),
     "import_history": Case("history/import", {"label": "$new_name", "executions": [PAST_RUN]}),
 }
 
-WITHOUT_INPUT = ("list_import_systems",)
+WITHOUT_INPUT = ("list_import_systems", "list_adoptions")
 
 PAGES = [
     ("imports.import_wizard", {}),

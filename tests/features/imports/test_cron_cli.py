@@ -6,8 +6,10 @@ from importlib.resources import files
 import pytest
 
 from app.config.machine import boot_id, machine_timezone
-from app.features.imports import cron_cli, cron_switch
+from app.features.imports.adoption import cli as cron_cli
+from app.features.imports.adoption import switch as cron_switch
 from app.writes import job_checks
+from engine.core.version import VERSION
 from engine.model.repository_sync import SyncedResource
 from tests.features.imports.test_crontab_origins import jobs, write
 
@@ -20,16 +22,17 @@ def adopt(run, tmp_path, monkeypatch):
     running = write(tmp_path / "running", "")
     own_host = cron_cli.local_host
 
-    def adopt(users=("*",), stop=f"rm {running}"):
+    def adopt(*options, users=("*",), stop=f"rm {running}"):
         def register(client, host):
             machine = {"users": users, "modes": ["host"], "boot_id": boot_id()}
             worker = {"session": "s", "labels": {"host": "web1"}, "machine": machine}
+            worker["version"] = VERSION
             client.request("PUT", "/api/v1/workers/web1", document=worker)
             return own_host(client, host)
 
         monkeypatch.setattr(cron_cli, "local_host", register)
         commands = ("--stop-command", stop, "--start-command", f"touch {running}")
-        result = run("cron", "adopt", "--root", str(tmp_path), "--host", "web1", "--yes", *commands)
+        result = run("cron", "adopt", "--root", str(tmp_path), "--yes", *commands, *options)
         is_adopted = result.exit_code == 0
         assert {job["enabled"] for job in jobs(run)} <= {is_adopted}
         assert running.exists() is not is_adopted
@@ -78,7 +81,7 @@ def test_adopting_again_names_what_does_not_run_and_restoring_repeats_no_boot(
     assert run("cron", "adopt", *options, "--removed", "disable").exit_code == 0
     write(tmp_path / "etc/crontab", "0 3 * * * www-data /srv/digest\n")
     again = run("cron", "adopt", *options)
-    assert (again.exit_code, "job enable default/digest-1" in again.output) == (1, True)
+    assert (again.exit_code, "job enable default/digest-1" in again.output) == (0, True)
     (tmp_path / "run").mkdir()
     assert run("cron", "restore", *options).exit_code == 0
     assert not any(job["enabled"] for job in jobs(run))
@@ -135,3 +138,55 @@ def test_nothing_is_switched_that_git_would_revert(adopt, run, tmp_path, monkeyp
     assert "Git would enable default/digest-1" in refusal("restore", "on")
     write(tmp_path / "etc/crontab", "0 4 * * * root /srv/other\n")
     assert "Git would enable default/digest-1" in refusal("adopt", "on", "--removed", "disable")
+
+
+@pytest.fixture
+def cron(run, tmp_path, monkeypatch):
+    """Run a `cron` command on the machine in `tmp_path`."""
+    monkeypatch.setattr(cron_cli, "check_clock", lambda _: None)
+    (tmp_path / "run").mkdir()
+    commands = ("--stop-command", "true", "--start-command", f"touch {tmp_path}/running")
+    return lambda *words: run("cron", *words, "--root", str(tmp_path), "--yes", *commands)
+
+
+def enabled(run):
+    return sorted(job["name"] for job in jobs(run) if job["enabled"])
+
+
+@pytest.mark.parametrize("options", [(), ("--follow",)])
+def test_restoring_leaves_nothing_running_whatever_was_edited(adopt, cron, run, tmp_path, options):
+    write(tmp_path / "etc/cron.d/shop", "0 1 * * * root /srv/a\n0 2 * * * root /srv/b\n")
+    adopt(*options)
+    write(tmp_path / "etc/cron.d/shop", "0 5 * * * root /srv/other\n61 * * * * root typo\n")
+    assert cron("restore").exit_code == 0
+    assert (enabled(run), (tmp_path / "running").exists()) == ([], True)
+    write(tmp_path / "etc/cron.d/shop", "0 1 * * * root /srv/a\n")
+    assert cron("adopt", *options).exit_code == 0
+    assert (len(enabled(run)), len(jobs(run))) == (2, 3)
+
+
+def test_pruning_warns_about_copied_lines_and_leaves_followed_ones(adopt, cron, run, tmp_path):
+    def prune():
+        own = "{name: own, schedule: '@daily', url: 'http://127.0.0.1:1/'}"
+        return run("apply", "-f", "-", "--prune", "--yes", stdin=own).output
+
+    adopt()
+    assert "pruning deletes 1 job from the crontabs of web1" in prune()
+    assert (cron("restore").exit_code, (tmp_path / "running").exists()) == (0, True)
+    assert cron("adopt", "--follow").exit_code == 0
+    assert ("crontabs" in prune(), enabled(run)) == (False, ["digest", "own"])
+
+
+def test_following_begins_only_if_no_line_is_lost(adopt, cron, run, tmp_path, monkeypatch):
+    assert "/etc/crontab:1: the worker runs no commands as www-data" in adopt(
+        "--follow", users=["root"]
+    )
+    assert "cron is still in charge" in adopt("--follow", stop="false")
+    write(tmp_path / "etc/cron.d/old.sh", "0 3 * * * root /srv/old\n")
+    assert "/etc/cron.d/old.sh: is ignored, as by cron" in adopt("--follow")
+    assert "add --follow" in cron("adopt").output
+    run("job", "disable", "digest")
+    monkeypatch.setattr(cron_switch, "_now_s", lambda: 59)
+    again = cron("adopt", "--follow")
+    assert (again.exit_code, "job enable default/digest" in again.output) == (0, True)
+    assert "waiting" not in again.output

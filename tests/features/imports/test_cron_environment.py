@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from app.features.imports import cron_cli
+from app.features.imports.adoption import cli as cron_cli
 from app.features.imports.cron_environment import CRONIE_PATH, SYSTEMD_PATH, read_cron_environment
 from app.features.imports.importers.crontab.programs import programs_of
 from engine.dispatch.commands.launch import PATH, command_environment, own_account

@@ -123,6 +123,10 @@ class ImportOptions:
     crontab: CrontabOptions = field(default_factory=CrontabOptions)
     knows_machines: bool = True
     """Whether all nodes support the fields `as_cron` and `mail_output`."""
+    knows_conditions: bool = False
+    """Whether lines that may end at a condition get the option `conditional`."""
+    follows: bool = False
+    """Whether the jobs will follow their lines, and so must behave exactly as under this cron."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

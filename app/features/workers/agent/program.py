@@ -11,7 +11,8 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Final
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
 
 import structlog
 from msgspec import UNSET, UnsetType, structs
@@ -19,6 +20,7 @@ from msgspec import UNSET, UnsetType, structs
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import STATE_CODES, ClusterClient, Denied, NoNodeAvailable
 from app.features.workers.agent.log_backlog import LogBacklog
+from app.features.workers.agent.sendmail import mail_output
 from app.features.workers.agent.transfers import WorkerTransfers
 from app.features.workers.exchange import (
     CLAIM_MAX,
@@ -46,6 +48,9 @@ from engine.dispatch.secrets.redactor import log_exception, redact
 from engine.logs.store import LogId, LogStore
 from engine.logs.writer import LogWriter
 from engine.model.machine import Machine
+
+if TYPE_CHECKING:
+    from app.features.workers.agent.crontabs import CrontabWatcher
 
 log = structlog.get_logger(__name__)
 
@@ -163,6 +168,7 @@ class WorkerProgram:
         self._refusal: NameTaken | Denied | None = None
         self._freed = asyncio.Event()
         self._ended = asyncio.Event()
+        self._adopted = asyncio.Event()
 
     def take_over(self, commands: Iterable[LeftCommand]) -> None:
         """Continue with the commands of the previous worker. Call this before `serve`."""
@@ -185,6 +191,7 @@ class WorkerProgram:
         claiming = self._spawn("worker-claims", self._claim_forever)
         renewing = self._spawn("worker-leases", self._renew_forever)
         uploading = self._spawn("worker-logs", self._upload_forever)
+        watching = self._spawn("worker-crontabs", self._watch_forever)
         stopping = asyncio.create_task(stop.wait())
         try:
             await asyncio.wait({claiming, stopping, reporting}, return_when="FIRST_COMPLETED")
@@ -192,6 +199,7 @@ class WorkerProgram:
                 raise self._refusal
             log.info("worker is stopping", worker=self._settings.name, running=len(self._running))
             claiming.cancel()
+            watching.cancel()
             await self._repeat_last_claim()
             self._is_leaving = True
             # keep polling, to stay their registered worker and receive cancellations
@@ -206,7 +214,7 @@ class WorkerProgram:
                 await self._wait_for(self._running.values())
             await self._say_goodbye()
         finally:
-            tasks = claiming, stopping, reporting, renewing, uploading
+            tasks = claiming, stopping, reporting, renewing, uploading, watching
             for task in tasks:
                 task.cancel()
             self._cancel(self._running.values())
@@ -295,6 +303,16 @@ class WorkerProgram:
     async def _upload_forever(self) -> None:
         if self._backlog:
             await self._backlog.run()
+
+    @cached_property
+    def _crontabs(self) -> CrontabWatcher:
+        from app.features.workers.agent.crontabs import CrontabWatcher  # few machines need it
+
+        return CrontabWatcher(self._link, self._clock, self._session)
+
+    async def _watch_forever(self) -> None:
+        await self._adopted.wait()
+        await self._crontabs.run()
 
     def _is_running(self, log_id: LogId) -> bool:
         return HeldAttempt(*log_id) in self._running
@@ -397,11 +415,20 @@ class WorkerProgram:
                 _cancel_once(running.task)
         for order in handed.orders:
             # The assignment may be delivered twice.
-            if HeldAttempt(order.execution_id, order.attempt) not in self._running:
+            attempt = HeldAttempt(order.execution_id, order.attempt)
+            if attempt in self._running:
+                continue
+            if order.cron_root and self._crontabs.leaves_to_cron(order):
+                ran = Ran(began=False, is_left_to_cron=True)
+                self._record_result(attempt, self._clock.monotonic_us(), ran)
+            else:
                 self._start_command(order, self._run)
         ordered = (HeldAttempt(order.execution_id, order.attempt) for order in handed.orders)
         self._set_leases(ordered if wait_s else request.holds, handed, sent_s)
         self._link.learn_members(handed.nodes)
+        if handed.adoption or self._adopted.is_set():
+            self._crontabs.adoption = handed.adoption
+            self._adopted.set()
         return handed
 
     # ---- leases ------------------------------------------------------------------------------
@@ -468,6 +495,8 @@ class WorkerProgram:
             # The output is redacted as it is read. The node does not redact a worker's report.
             reason = redact(ran.error, order.redacted_texts)
             self._record_result(attempt, began_us, structs.replace(ran, error=reason))
+            if ran.written and order.options.get("sendmail"):
+                await asyncio.to_thread(mail_output, order, ran, self._logs)
         finally:
             if self._backlog and running.log.has_lacked_space:
                 self._backlog.note_incomplete()

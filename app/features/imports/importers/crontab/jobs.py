@@ -36,10 +36,12 @@ from app.features.imports.importers.literals import literal
 from app.features.imports.importers.scripts import environment_of
 from engine.core import limits
 from engine.core.errors import InvalidDocument
+from engine.dispatch.commands.guards import has_condition
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.document import RECIPIENTS
 from engine.model.jobs.job import Document
 from engine.model.jobs.short_form import CRON_DEFAULTS
+from engine.model.targets.command import RECIPIENT_LIST
 from engine.model.targets.shell_command import holds_secret
 from engine.model.validation.texts import value_at_path
 from engine.timing.parse import is_reboot, parse_schedule
@@ -151,7 +153,8 @@ class Converter:
         if not _VARIABLE_NAME.fullmatch(name):
             raise _Refusal(f"{name!r} is not a valid variable name", "use letters, digits and _")
         self._variables[name] = value
-        if name == "CRON_TZ":
+        is_zone_ignored = self.options.follows and not self.options.crontab.cronie
+        if name == "CRON_TZ" and not is_zone_ignored:
             return self._set_zone(value), ""
         if not self._runs_commands and name not in ("TZ", "RANDOM_DELAY"):
             return "is not carried over: the server behind the URL sets the environment", ""
@@ -255,10 +258,14 @@ class Converter:
         """Return the fields with which a command behaves as under cron, and mails its output."""
         if not self.options.knows_machines:
             return {}
-        user = entry.user.partition(":")[0] or self.crontab.owner or "root"
-        to = self._variables.get("MAILTO", user).strip()
-        mail = {"mail_output": to} if RECIPIENTS.fullmatch(to) else {}
+        to = self._recipients(entry)
+        uses_channel = not (self.options.follows or entry.mails_only_failures)
+        mail = {"mail_output": to} if uses_channel and RECIPIENTS.fullmatch(to) else {}
         return mail if self.options.place.connection else {"as_cron": True, **mail}
+
+    def _recipients(self, entry: Entry) -> str:
+        user = entry.user.partition(":")[0] or self.crontab.owner or "root"
+        return self._variables.get("MAILTO", user).strip()
 
     def _command_target(self, entry: Entry) -> Document:
         place, variables = self.options.place, self._variables
@@ -277,7 +284,7 @@ class Converter:
         passed = {name: variables[name] for name in variables if name not in ("SHELL", "LOGNAME")}
         stdin = entry.stdin or ""
         stdin += "" if stdin.rstrip("\\")[-1:] in ("", "\n") else "\n"
-        options = {
+        options: Document = {
             "user": user,
             "env": environment_of(passed, self.options.secrets),
             "shell": variables.get("SHELL"),
@@ -285,6 +292,11 @@ class Converter:
             # A node or worker starts a command in its HOME anyway.
             "directory": place.connection and literal(variables.get("HOME")),
         }
+        if self.options.follows and re.fullmatch(RECIPIENT_LIST, to := self._recipients(entry)):
+            options |= {"sendmail": to, "sendmail_on": entry.mails_only_failures and "failure"}
+        if self.options.knows_conditions and not place.connection:
+            shell = variables.get("SHELL", "/bin/sh")
+            options["conditional"] = has_condition({"run": entry.command, "shell": shell})
         return place.target(literal(entry.command), options)
 
     def _check_template(self, entry: Entry) -> None:
@@ -332,7 +344,9 @@ class Converter:
             yield f"if {entry.command.split()[0]!r} is a user rather than a program, use --system"
 
     def _differences(self, entry: Entry, target: Document) -> Iterator[str]:
-        if self._variables.get("MAILTO") and "mail_output" not in target:
+        if entry.mails_only_failures:
+            yield "does not mail its output after a failure (-n); the job's alert has it"
+        elif self._variables.get("MAILTO") and "mail_output" not in target:
             yield "does not mail its output to MAILTO"
         if self._variables.get("RANDOM_DELAY", "").strip("0"):
             yield "starts on time, without the RANDOM_DELAY"

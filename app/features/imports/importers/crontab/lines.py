@@ -37,6 +37,7 @@ _NOT_A_DESCRIPTION: Final = re.compile(
     r"|\(.* installed on |\(Cron version |m(?:in(?:ute)?)?\s+h(?:our)?\s"
 )
 """Matches a comment that is a disabled line, a column heading or a header written by crontab(1)."""
+_MAIL_OPTION: Final = re.compile(r"-n[ \t]+(?=\S)")
 _UNITS: Final = (MINUTE, HOUR, DAY, MONTH, WEEKDAY)
 _HIGH_MAX: Final = {unit.name: unit.high for unit in _UNITS} | {WEEKDAY.name: 6}
 _RANDOM: Final = re.compile(r"(?<![^,])(?P<low>\d*)~(?P<high>\d*)(?![^,])")
@@ -80,6 +81,7 @@ class Entry(Line):
         user: the user column, in a system crontab.
         stdin: the text after the first unescaped %, or None if there is no such sign.
         comment: the comment directly above the line.
+        mails_only_failures: whether the line has cronie's option `-n`.
     """
 
     schedule: str
@@ -87,6 +89,7 @@ class Entry(Line):
     command: str
     stdin: str | None
     comment: str = ""
+    mails_only_failures: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,6 +98,7 @@ class InvalidLine(Line):
 
     reason: str
     hint: str
+    never_fires: bool = False
 
 
 class _LineError(Exception):
@@ -119,7 +123,9 @@ def lines_of(data: bytes, encoding: str) -> list[str]:
     return lines
 
 
-def parse_lines(lines: Sequence[str], *, has_users: bool) -> Iterator[Line]:
+def parse_lines(
+    lines: Sequence[str], *, has_users: bool, is_cronie: bool = False
+) -> Iterator[Line]:
     """Yield the variables, entries and invalid lines of a crontab, in order."""
     comment = ""
     for number, text in enumerate(lines, 1):
@@ -132,13 +138,20 @@ def parse_lines(lines: Sequence[str], *, has_users: bool) -> Iterator[Line]:
         line: Line
         try:
             _check_characters(text)
-            line = _variable(number, text) or _entry(number, text, comment.strip(), has_users)
+            line = _variable(number, text) or _entry(
+                number, text, comment.strip(), has_users=has_users, is_cronie=is_cronie
+            )
         except _LineError as error:
             reason, hint = error.args
             shown = text[:_SHOWN_MAX].encode("utf-8", "surrogateescape").decode(errors="replace")
-            fails = not isinstance(error, _NeverFires)
+            never_fires = isinstance(error, _NeverFires)
             line = InvalidLine(
-                number=number, text=shown, reason=reason, hint=hint, fails_in_debian=fails
+                number=number,
+                text=shown,
+                reason=reason,
+                hint=hint,
+                never_fires=never_fires,
+                fails_in_debian=not never_fires,
             )
         comment = ""
         is_unterminated = number == len(lines)
@@ -175,8 +188,10 @@ def _variable(number: int, text: str) -> Variable | None:
     )
 
 
-def _entry(number: int, text: str, comment: str, has_users: bool) -> Entry:
+def _entry(number: int, text: str, comment: str, *, has_users: bool, is_cronie: bool) -> Entry:
     line = text.lstrip(" \t")
+    if is_cronie and has_users:
+        line = line.removeprefix("-")  # which only keeps the line out of cronie's log
     if line.endswith("\r"):
         reason = "ends in a carriage return, which cron would pass to the command"
         raise _LineError(reason, "dos2unix")
@@ -203,6 +218,8 @@ def _entry(number: int, text: str, comment: str, has_users: bool) -> Entry:
     if user and not USER.fullmatch(user):
         hint = "use --no-system if the crontab has no user field"
         raise _LineError(f"{user!r} is not a valid user name", hint)
+    mail_option = _MAIL_OPTION.match(rest) if is_cronie else None
+    rest = rest[mail_option.end() :] if mail_option else rest
     if rest.startswith("-"):
         raise _LineError(f"has the option {rest.split()[0]} instead of a command", "remove it")
     command, stdin = split_percent(rest)
@@ -214,6 +231,7 @@ def _entry(number: int, text: str, comment: str, has_users: bool) -> Entry:
         command=command,
         stdin=stdin,
         comment=comment,
+        mails_only_failures=bool(mail_option),
         fails_in_debian=(
             len(rest.encode()) > DEBIAN_BYTES_MAX or bool(_NOT_IN_DEBIAN.search(written))
         ),

@@ -178,7 +178,7 @@ def _parse(
         raise InvalidDocument(
             [Problem("the crontab" if file.name == STDIN else file.name, *_AMBIGUOUS)]
         )
-    lines = [*parse_lines(texts, has_users=kind == "system")]
+    lines = [*parse_lines(texts, has_users=kind == "system", is_cronie=options.crontab.cronie)]
     reasons = [
         *reasons_to_ignore(file, lines, len(texts), accounts, is_cronie=options.crontab.cronie)
     ]

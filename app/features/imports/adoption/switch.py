@@ -9,10 +9,9 @@ from __future__ import annotations
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from functools import partial
-from pathlib import Path
 from typing import Final, NamedTuple
 
 import typer
@@ -20,6 +19,7 @@ import typer
 from app.cli.session import print_notice, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
+from app.features.imports.cron_environment import UNITS
 from engine.core.clock import SystemClock
 
 EARLIEST_S: Final = 8
@@ -28,7 +28,6 @@ DEADLINE_S: Final = 40
 """The seconds of a minute between which a switch begins, and by which it must be complete."""
 SKEW_MAX_S: Final = 4
 STEP_TIMEOUT_S: Final = 8
-UNITS: Final = ("cron", "crond", "cronie")
 
 
 class SwitchFailed(Exception):
@@ -42,6 +41,13 @@ _FAILURES: Final = (
     subprocess.TimeoutExpired,
     KeyboardInterrupt,
 )
+
+
+class Step(NamedTuple):
+    """One action of a switch, and the action that undoes it."""
+
+    action: Callable[[], object]
+    undo: Callable[[], object]
 
 
 class CronService(NamedTuple):
@@ -66,6 +72,15 @@ class CronService(NamedTuple):
         raise typer.BadParameter(
             "unless systemd runs cron, give both --stop-command and --start-command"
         )
+
+    def stopping(self) -> Step:
+        """Return the step that stops cron. A stopped service may still start at the next boot."""
+        undo = self.stop if self.is_running is False else self.start
+        return Step(partial(_run, self.stop), partial(_run, undo))
+
+    def starting(self) -> Step:
+        undo = self.start if self.is_running else self.stop
+        return Step(partial(_run, self.start), partial(_run, undo))
 
 
 def _shell(command: str) -> subprocess.CompletedProcess[bytes]:
@@ -105,33 +120,25 @@ def _enable(client: ApiClient, name: str) -> None:
         )
 
 
-def mark_boot_as_seen(root: Path) -> None:
-    """Keep Debian's cron and cronie from running the `@reboot` lines again in this boot."""
-    try:
-        for name in ("crond.reboot", "cron.reboot"):
-            (root / "run" / name).touch()
-    except OSError as error:
-        refuse(f"cron would repeat its @reboot lines ({error}); run this command as root")
+def enabling(client: ApiClient, jobs: Iterable[str]) -> list[Step]:
+    return [Step(partial(_enable, client, job), partial(client.jobs.disable, job)) for job in jobs]
 
 
-def switch(
-    client: ApiClient,
-    enable: Sequence[str],
-    disable: Sequence[str],
-    cron: CronService,
-    *,
-    to_cron: bool,
-) -> None:
-    """Switch the jobs and then cron. If a step fails, undo all of them and exit."""
-    steps: list[tuple[Callable[[], object], Callable[[], object]]] = [
-        *((partial(_enable, client, job), partial(client.jobs.disable, job)) for job in enable),
-        *((partial(client.jobs.disable, job), partial(client.jobs.enable, job)) for job in disable),
+def disabling(client: ApiClient, jobs: Iterable[str]) -> list[Step]:
+    return [
+        Step(partial(client.jobs.disable, job), partial(client.jobs.enable, job)) for job in jobs
     ]
-    stop, start = partial(_run, cron.stop), partial(_run, cron.start)
-    wanted, other = (start, stop) if to_cron else (stop, start)
-    # A service that is already stopped may still be enabled for the next boot.
-    steps.append((wanted, wanted if cron.is_running is to_cron else other))
-    if not EARLIEST_S <= _now_s() % 60 <= LATEST_S:
+
+
+def switch(steps: Sequence[Step], *, former: str, is_timed: bool = True) -> None:
+    """Carry out the steps of a switch. If one fails, undo all of them and exit.
+
+    Args:
+        steps: the steps, in order.
+        former: who runs the lines until now.
+        is_timed: whether both could run a line, so that no minute may begin during the switch.
+    """
+    if is_timed and not EARLIEST_S <= _now_s() % 60 <= LATEST_S:
         wait_s = (EARLIEST_S - _now_s()) % 60
         print_notice(f"waiting {wait_s:.0f} s, to switch between two of cron's minutes")
         time.sleep(wait_s)
@@ -142,11 +149,11 @@ def switch(
         for step, opposite in steps:
             undo.append(opposite)  # a step that fails may still have had its effect
             step()
-            if _now_s() > minute_s + DEADLINE_S:
+            if is_timed and _now_s() > minute_s + DEADLINE_S:
                 raise SwitchFailed("it took too long to end within the minute")
     except _FAILURES as error:
-        outcome = _undo(undo, "Chronos" if to_cron or cron.is_running is False else "cron")
-        if _now_s() >= minute_s + 60:
+        outcome = _undo(undo, former)
+        if is_timed and _now_s() >= minute_s + 60:
             outcome += "; a minute began meanwhile, so check its runs"
         refuse(f"the switch failed: {str(error) or 'it was interrupted'}\n{outcome}")
 

@@ -1,0 +1,1 @@
+"""Runs a machine's crontabs in place of cron, and watches what happens to both afterwards."""

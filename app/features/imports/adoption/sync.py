@@ -1,0 +1,317 @@
+"""Brings the jobs of an adopted machine, and its status, in line with its crontabs.
+
+Any node does this for the worker that reports to it. Each step can be repeated, so a sync that is
+interrupted is completed by the worker's next report.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Final, Literal, NamedTuple
+
+from app.features.imports.adoption.conversion import MachineLines, convert_crontabs, digests_of
+from app.features.imports.adoption.machine import MachineCrontabs
+from app.features.imports.adoption.pairing import pair_lines
+from app.features.imports.importers.crontab.origins import recorded_line
+from app.features.imports.importers.importer import SOURCE, SourceJob, SourceLine
+from app.features.imports.importers.job_names import JobNames
+from app.features.imports.importers.secrets import secret_names_in
+from app.writes.followed_jobs import LINE_FIELDS, LINE_OPTIONS, LINE_TAGS, line_fields
+from app.writes.gate import Gate
+from app.writes.refused import Refused
+from engine.core.clock import DAY_US
+from engine.core.errors import InvalidDocument, NotReady, Problem
+from engine.core.ids import Instant, JobId, new_request_id
+from engine.guard.access import Access, Grant
+from engine.guard.caller import Caller
+from engine.guard.namespace_set import NamespaceSet
+from engine.model.adoption import Adoption, CrontabProblem, CrontabStatus
+from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.job import Document, Job
+from engine.model.jobs.origin import OriginKind, VersionOrigin
+from engine.model.kinds import KINDS
+from engine.model.resource import SECRET
+
+RETIRED_US: Final = 30 * DAY_US
+RETIRED_MAX: Final = 200
+"""How long, and up to which number, disabled jobs wait for their lines to return."""
+PROBLEMS_PER_FILE: Final = 10
+CONCURRENT_WRITES: Final = 50
+_LOCKED: Final = "is new or changed, but /etc/cron.allow or /etc/cron.deny excludes its user"
+
+Action = Literal["new", "changed", "unchanged"]
+
+
+class SyncedLine(NamedTuple):
+    """A line, with its job's name and what the sync did to that job."""
+
+    line: SourceLine
+    job: str
+    action: Action
+
+
+@dataclass(slots=True)
+class SyncResult:
+    """The result of a sync. Unlike the status, `problems` lists all problems."""
+
+    status: CrontabStatus
+    lines: list[SyncedLine] = field(default_factory=list)
+    problems: list[CrontabProblem] = field(default_factory=list)
+
+
+class CrontabSync:
+    """One sync of a machine. If its crontabs are not followed, no job is written.
+
+    Args:
+        adoption: the machine, with the status that the previous sync has left.
+        takes_over: whether the jobs of an earlier import of this machine may be paired too.
+    """
+
+    def __init__(
+        self,
+        gate: Gate,
+        adoption: Adoption,
+        machine: MachineCrontabs,
+        now: Instant,
+        *,
+        takes_over: bool = False,
+        dry_run: bool = False,
+    ):
+        self._gate, self._view = gate, gate.view
+        self._adoption, self._machine, self._now = adoption, machine, now
+        self._takes_over, self._dry_run = takes_over, dry_run
+        namespace = NamespaceSet(frozenset({adoption.namespace}))
+        access = Access([Grant(("job:*", "secret:*", "command:run"), namespace)])
+        self._actor = Caller(adoption.actor, access)
+        self._turns = asyncio.Semaphore(CONCURRENT_WRITES)
+        self._lines = MachineLines()
+        self._files: dict[JobId, str] = {}
+        self._synced: list[SyncedLine] = []
+
+    async def run(self) -> SyncResult:
+        """Write the jobs, and return the status to record.
+
+        Raises:
+            NotReady: there is no leader, or another request took the name of a new job.
+        """
+        before = self._adoption.status
+        self._lines = await asyncio.to_thread(convert_crontabs, self._machine, self._adoption)
+        pairs = await asyncio.to_thread(self._paired_lines)
+        if self._adoption.follows:
+            await self._write_lines(pairs)
+        else:
+            self._files = {job.id: _line_of(item).file for item, job in pairs if job}
+        for job_id, path in before.jobs.items():
+            if self._lines.is_unread(path) and self._view.job(job_id):
+                self._files.setdefault(job_id, path)
+        problems = sorted(self._lines.problems)
+        status = CrontabStatus(
+            jobs=dict(sorted(self._files.items())),
+            removed=await self._retire_jobs(),
+            problems=_first_of_each_file(problems),
+            changed_files=() if self._adoption.follows else self._changed_files(),
+            is_cron_running=self._machine.is_cron_running,
+        )
+        return SyncResult(status, sorted(self._synced), problems)
+
+    def _own_jobs(self) -> list[Job]:
+        """Return the machine's jobs, including those of a sync that recorded no status."""
+        status, host = self._adoption.status, self._adoption.host
+
+        def is_own(job: Job) -> bool:
+            tags = job.spec.tags
+            if job.id in status.jobs or job.id in status.removed:
+                return True
+            is_from_machine = tags.get("origin-host") == host and tags.get(SOURCE) == "crontab"
+            is_unrecorded = job.version == 1 and job.updated_by == self._actor
+            return is_from_machine and (self._takes_over or is_unrecorded)
+
+        namespace = self._adoption.namespace
+        return [job for job in self._view.jobs() if job.namespace == namespace and is_own(job)]
+
+    def _paired_lines(self) -> list[tuple[SourceJob, Job | None]]:
+        status, jobs = self._adoption.status, {job.id: job for job in self._own_jobs()}
+        active, inactive = dict[JobId, Document](), dict[JobId, Document]()
+        for job in jobs.values():
+            if not self._lines.is_unread(status.jobs.get(job.id, "")):
+                group = active if job.id in status.jobs or job.enabled else inactive
+                group[job.id] = job_document(job)
+        pairs = pair_lines(self._lines.items, self._adoption.host, active, inactive)
+        return [(item, jobs[job_id] if job_id else None) for item, job_id in pairs]
+
+    async def _write_lines(self, pairs: list[tuple[SourceJob, Job | None]]) -> None:
+        namespace, host = self._adoption.namespace, self._adoption.host
+        names = JobNames(job.name for job in self._view.jobs() if job.namespace == namespace)
+        own_names = {job.name for _, job in pairs if job}
+        writes = []
+        for item, job in pairs:
+            assert item.document is not None
+            wanted = item.document["name"]
+            # The host tells apart the same line of several machines.
+            other_name = "" if wanted in own_names else f"{wanted}-{host}"
+            name = job.name if job else names.allocate(item.document, other_name)
+            own_names.add(name)
+            writes.append(self._write_line(_line_of(item), item.document | {"name": name}, job))
+        for outcome in await asyncio.gather(*writes, return_exceptions=True):
+            if outcome is not None:
+                raise outcome
+
+    async def _write_line(self, line: SourceLine, document: Document, job: Job | None) -> None:
+        """Write a line's job, or record why it cannot run. Its former version then stops too."""
+        async with self._turns:
+            try:
+                self._check_allowed(line, document, job)
+                await self._save_secrets(document)
+                action = await self._update(job, document) if job else "new"
+                job = job or await self._create(document)
+            except (InvalidDocument, Refused) as error:
+                self._lines.problems.append(CrontabProblem(line.file, line.number, _reason(error)))
+                return
+        self._files[job.id] = line.file
+        self._synced.append(SyncedLine(line, f"{job.namespace}/{job.name}", action))
+
+    def _check_allowed(self, line: SourceLine, document: Document, job: Job | None) -> None:
+        worker = self._view.worker(self._adoption.worker)
+        machine = worker.machine if worker else None
+        if machine and (reason := machine.refusal(document["dispatch"]["command"])):
+            raise InvalidDocument([Problem("", f"the worker {reason}")])
+        is_locked = any(file.is_locked and file.path == line.file for file in self._machine.files)
+        # At the adoption, cron was running all of these lines.
+        if is_locked and not self._takes_over:
+            was_running = job is not None and job.id in self._adoption.status.jobs
+            old_line = recorded_line(job.spec.description) if job and was_running else ""
+            if old_line != recorded_line(document["description"]):
+                raise InvalidDocument([Problem("", _LOCKED)])
+
+    async def _save_secrets(self, document: Document) -> None:
+        namespace, values = self._adoption.namespace, self._lines.secrets
+        secrets = [
+            (KINDS[SECRET], {"name": name, "namespace": namespace, "value": values[name]})
+            for name in sorted({*secret_names_in(document)})
+        ]
+        if secrets:
+            await self._gate.resources.apply(
+                secrets, actor=self._actor, request_id=new_request_id(), dry_run=self._dry_run
+            )
+
+    async def _create(self, document: Document) -> Job:
+        try:
+            (job,) = await self._gate.jobs.create(
+                [document | {"enabled": True}],
+                actor=self._actor,
+                request_id=new_request_id(),
+                dry_run=self._dry_run,
+            )
+        except Refused:
+            await self._gate.proposer.barrier()
+            if self._view.job(f"{document['namespace']}/{document['name']}"):
+                raise NotReady(f"the name {document['name']} was just taken; try again") from None
+            raise
+        return job
+
+    async def _update(self, job: Job, document: Document) -> Action:
+        """Give a job the fields of its line, and enable it if that line has returned."""
+        status = self._adoption.status
+        spec, _ = parse_job(document, job, defaults=self._gate.jobs.defaults)
+        is_returning = job.id in status.removed
+        if line_fields(spec) == line_fields(job.spec) and not is_returning:
+            return "unchanged"
+        updated = _with_line(job_document(job), document, is_taken_over=job.id not in status.jobs)
+        await self._gate.jobs.update(
+            job.id,
+            updated | {"enabled": job.enabled or is_returning},
+            actor=self._actor,
+            request_id=new_request_id(),
+            origin=VersionOrigin(kind=OriginKind.IMPORT),
+            dry_run=self._dry_run,
+            said=document,
+        )
+        return "changed"
+
+    async def _retire_jobs(self) -> dict[JobId, Instant]:
+        """Disable the followed jobs that have lost their lines, and return all without a line."""
+        before, removed = self._adoption.status, {}
+        for job in self._own_jobs():
+            is_known = job.id in before.jobs or job.id in before.removed
+            if job.id in self._files or (self._takes_over and not is_known):
+                continue
+            removed[job.id] = before.removed.get(job.id, self._now)
+            has_just_lost_line = job.id not in before.removed and job.enabled
+            if has_just_lost_line and self._adoption.follows and not self._dry_run:
+                await self._set_enabled(job.id, enabled=False)
+        return dict(sorted(removed.items()))
+
+    async def _set_enabled(self, job_id: JobId, *, enabled: bool) -> None:
+        jobs = self._gate.jobs
+        await jobs.set_enabled(job_id, enabled, actor=self._actor, request_id=new_request_id())
+
+    def _changed_files(self) -> tuple[str, ...]:
+        old, new = self._adoption.digests, dict(digests_of(self._machine))
+        changed = (path for path in old.keys() | new.keys() if old.get(path) != new.get(path))
+        return tuple(sorted(path for path in changed if not self._lines.is_unread(path)))
+
+    async def disable_new_jobs(self) -> None:
+        """Undo what would keep running if the machine was given back to cron during the sync."""
+        for job_id in self._files.keys() - self._adoption.status.jobs.keys():
+            await self._set_enabled(job_id, enabled=False)
+
+    async def delete_unused(self, status: CrontabStatus) -> None:
+        """Delete the jobs that have been retired for long, and the secrets that no job has."""
+        newest_first = sorted(status.removed.items(), key=lambda item: -item[1])
+        for position, (job_id, since_us) in enumerate(newest_first):
+            job = self._view.job(job_id)
+            is_expired = position >= RETIRED_MAX or self._now - since_us > RETIRED_US
+            if is_expired and job and not (job.enabled or self._view.open_executions(job_id)):
+                with suppress(Refused):  # another job or a legal hold needs it
+                    await self._gate.jobs.delete(
+                        job_id, actor=self._actor, request_id=new_request_id()
+                    )
+        used = {name for job in self._own_jobs() for name in job.spec.secrets}
+        for secret in self._view.resources(SECRET):
+            if secret.updated_by == self._actor and f"{secret.namespace}/{secret.name}" not in used:
+                with suppress(Refused):  # another job refers to it
+                    await self._gate.resources.delete(
+                        secret, actor=self._actor, request_id=new_request_id()
+                    )
+
+
+def _line_of(item: SourceJob) -> SourceLine:
+    assert item.line is not None
+    return item.line
+
+
+def _with_line(job: Document, line: Document, *, is_taken_over: bool) -> Document:
+    """Return a job's document with the fields that its line determines. Other edits are kept."""
+    old, new = job.get("dispatch", {}).get("command", {}), line["dispatch"]["command"]
+    replaced = {*LINE_OPTIONS, *(["conditional"] if old.get("run") != new["run"] else [])}
+    kept = {name: value for name, value in old.items() if name not in replaced}
+    tags = {name: text for name, text in job["tags"].items() if name not in LINE_TAGS}
+    if is_taken_over:  # an import mails through a channel, and may wait for its worker
+        job = {name: job[name] for name in job.keys() - {"mail_output", "webhook"}}
+        job["as_cron"] = True
+        kept.pop("max_wait", None)
+    else:
+        new = {name: value for name, value in new.items() if name in replaced}
+    return {
+        **job,
+        **{name: line[name] for name in LINE_FIELDS},
+        "tags": tags | line["tags"],
+        "dispatch": {"type": "command", "command": kept | new},
+    }
+
+
+def _reason(error: InvalidDocument | Refused) -> str:
+    if not error.problems:
+        return str(error)
+    problem = error.problems[0]
+    return "; ".join(filter(None, (problem.reason, problem.hint)))
+
+
+def _first_of_each_file(problems: Iterable[CrontabProblem]) -> tuple[CrontabProblem, ...]:
+    by_file: dict[str, list[CrontabProblem]] = {}
+    for problem in problems:
+        by_file.setdefault(problem.file, []).append(problem._replace(reason=problem.reason[:300]))
+    return tuple(problem for found in by_file.values() for problem in found[:PROBLEMS_PER_FILE])

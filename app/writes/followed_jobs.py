@@ -1,0 +1,60 @@
+"""Keeps the jobs of a followed crontab equal to their lines, by refusing edits to those fields."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from app.writes.refused import Refused
+from engine.core.errors import Problem
+from engine.model.adoption import Adoption
+from engine.model.jobs.job import Job, JobSpec
+from engine.state.view import View
+
+LINE_FIELDS: Final = ("namespace", "schedule", "timezone", "description")
+LINE_OPTIONS: Final = ("run", "user", "env", "shell", "input", "labels", "sendmail", "sendmail_on")
+LINE_TAGS: Final = ("source", "origin", "origin-host", "origin-user", "user", "cron-variables")
+"""The fields, options of the command and tags that a job takes from its line."""
+
+
+def line_fields(spec: JobSpec) -> dict[str, Any]:
+    """Return the values that a crontab line determines in its job, by name."""
+    options = spec.target.options if spec.target else {}
+    return {
+        **{name: getattr(spec, name) for name in LINE_FIELDS},
+        "dispatch.type": spec.protocol,
+        **{f"command.{name}": options.get(name) for name in LINE_OPTIONS},
+        **{f"tags.{name}": spec.tags.get(name) for name in LINE_TAGS},
+    }
+
+
+def followed_machine(view: View, job: Job) -> Adoption | None:
+    """Return the machine whose crontab a job follows, if any."""
+    adoption = view.adoption_of(job)
+    return adoption if adoption and adoption.follows else None
+
+
+def followed_file(view: View, job: Job) -> str:
+    """Return the crontab that a job follows, such as "/etc/crontab on web1", or ""."""
+    adoption = followed_machine(view, job)
+    return f"{adoption.status.jobs[job.id]} on {adoption.host}" if adoption else ""
+
+
+def check_edit(view: View, job: Job, spec: JobSpec, actor: str) -> None:
+    """Raise `Refused` if an edit would make a job differ from the line that it follows."""
+    adoption = followed_machine(view, job)
+    if adoption is None or actor == adoption.actor:
+        return
+    old, new = line_fields(job.spec), line_fields(spec)
+    if field := next((name for name in old if old[name] != new[name]), ""):
+        reason = f"{job.name} takes its {field} from {followed_file(view, job)}"
+        raise Refused("CONFLICT", reason, (Problem(field, reason, "edit the line there"),))
+
+
+def check_deletion(view: View, job: Job) -> None:
+    """Raise `Refused` if a job's line would create it again. A machine that is gone cannot."""
+    adoption = followed_machine(view, job)
+    worker = view.worker(adoption.worker) if adoption else None
+    if worker and not worker.is_lost:
+        reason = f"{job.name} follows its line in {followed_file(view, job)}"
+        hint = "remove the line there, or disable the job"
+        raise Refused("CONFLICT", reason, (Problem("id", reason, hint),))

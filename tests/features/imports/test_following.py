@@ -1,0 +1,196 @@
+"""The jobs of an adopted machine follow its crontabs, or an alarm says that they do not."""
+
+import pytest
+
+from app.features.imports.adoption import sync
+from engine.core.version import VERSION
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.adopted_machine import SPOOL, AdoptedMachine
+from tests.kit.door import open_door
+
+ANN, BOB, SHOP = f"{SPOOL}/ann", f"{SPOOL}/bob", "etc/cron.d/shop"
+CERTBOT = r"0 */12 * * * root test -x /usr/bin/certbot && perl -e 'sleep 1' && certbot -q renew"
+
+
+@pytest.fixture
+async def machine(tmp_path):
+    async with open_door(tmp_path / "node") as (door, client):
+        machine = AdoptedMachine(tmp_path / "web1", door, client)
+        await machine.register()
+        yield machine
+
+
+async def test_jobs_have_the_names_that_their_owners_know(machine, tmp_path):
+    daily = "test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }"
+    machine.write("etc/crontab", f"25 6 * * * root {daily}\n")
+    machine.write("etc/cron.d/certbot", f"{CERTBOT}\n")
+    machine.write(SHOP, "@daily root ./manage.py digest\n@hourly root ./manage.py purge\n")
+    machine.write(ANN, "#Ansible: nightly dump\n@daily pg_dump a\n@daily ~/bin/sync.sh\n")
+    await machine.adopt()
+    other = AdoptedMachine(tmp_path / "web2", machine.door, machine.client, "web2")
+    other.write("etc/cron.d/certbot", f"{CERTBOT}\n")
+    await other.register()
+    await other.adopt()
+    assert sorted(machine.running()) == [
+        *("ann-nightly-dump", "ann-sync.sh", "certbot", "certbot-web2", "cron.daily"),
+        *("shop-manage.py-digest", "shop-manage.py-purge"),
+    ]
+
+
+async def test_a_line_keeps_its_job_through_edits_and_a_removal(machine):
+    await machine.adopt()
+    await machine.edit(SHOP, "0 3 * * * root /srv/dump a\n")
+    first = machine.job("shop")
+    patched = await machine.client.patch("/api/v1/jobs/default/shop", json={"timeout": "1h"})
+    assert patched.is_success
+    await machine.edit(SHOP, "0 4 * * * root nice /srv/dump b\n")
+    assert machine.running() == {"shop": "0 4 * * * nice /srv/dump b"}
+    version = machine.job("shop").version
+    await machine.edit(SHOP, "\n\n0 4 * * * root nice /srv/dump b\n")
+    assert machine.job("shop").version == version
+    await machine.edit(SHOP, "#0 4 * * * root nice /srv/dump b\n0 0 31 2 * root /srv/never\n")
+    assert (machine.running(), machine.alarms()) == ({}, [])
+    await machine.edit("etc/cron.d/store", "0 4 * * * root nice /srv/dump b\n")
+    (job,) = machine.view.jobs()
+    assert (job.id, job.enabled, job.spec.timeout_us) == (first.id, True, 3_600_000_000)
+    assert job.spec.tags["origin"] == "/etc/cron.d/store"
+
+
+async def test_a_job_that_a_user_has_disabled_stays_disabled(machine):
+    machine.write(ANN, "@daily sync a\n")
+    await machine.adopt()
+    await machine.client.post("/api/v1/jobs/default/ann-sync/disable")
+    await machine.edit(ANN, "@daily sync b\n")
+    await machine.adopt()
+    assert (machine.running(), len(machine.view.jobs())) == ({}, 1)
+
+
+async def test_retired_jobs_and_their_secrets_are_deleted_in_the_end(machine, monkeypatch):
+    machine.write(ANN, "PGPASSWORD=first\n@daily psql\n")
+    machine.write(BOB, "PGPASSWORD=first\n@daily psql\n")
+    await machine.adopt()
+    own, other = (machine.job(f"{user}-psql").spec.secrets for user in ("ann", "bob"))
+    assert own != other
+    await machine.edit(ANN, "PGPASSWORD=second\n@daily psql\n")
+    values = [machine.door.opener.secret(name).value for name in (*own, *other)]
+    assert values == ["second", "first"]
+    await machine.edit(ANN, "")
+    assert len(machine.view.resources("secret")) == 2
+    monkeypatch.setattr(sync, "RETIRED_US", -1)
+    await machine.report()
+    assert [job.name for job in machine.view.jobs()] == ["bob-psql"]
+    assert len(machine.view.resources("secret")) == 1
+
+
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        ("61 * * * * root /srv/b\n", "minute"),
+        ("* * * * * /srv/b now\n", "not a valid user"),
+        ("* * * * * root rm -r /srv/", "line break"),
+        ("* * * * * bob /srv/b\n", "has expired"),
+        ("* * * * * ann /srv/b\n", "runs no commands as ann"),
+    ],
+)
+async def test_a_line_that_cannot_run_raises_an_alarm_and_affects_no_other(machine, line, reason):
+    machine.write("etc/shadow", "bob:*:19000:0:99999:7::1:\n")
+    await machine.register(users=("root", "bob"))
+    await machine.adopt()
+    await machine.edit(SHOP, f"@daily root /srv/a\n{line}")
+    ((code, message),) = machine.alarms()
+    assert (code, [*machine.running().values()]) == ("crontab_problem", ["@daily /srv/a"])
+    assert message.startswith("line 2 of /etc/cron.d/shop on web1")
+    assert reason in message
+    await machine.edit(SHOP, "@daily root /srv/a\n")
+    assert not machine.alarms()
+
+
+async def test_a_file_that_cron_ignores_stops_and_one_that_is_too_long_stays(machine):
+    machine.write(SHOP, "@daily root /srv/a\n")
+    machine.write(ANN, "@daily sync\n")
+    await machine.adopt()
+    machine.write(ANN, "@daily other\n" * 1001)
+    await machine.edit(SHOP, "@daily root /srv/a\n", mode=0o666)
+    assert machine.running() == {"ann-sync": "@daily sync"}
+    assert [message.rpartition(": ")[2] for _, message in machine.alarms()] == [
+        "is ignored, as by cron, because other users can write it",
+        "has more than 1,000 lines; shorten it",
+    ]
+
+
+async def test_a_user_who_may_not_use_crontab_keeps_only_the_existing_lines(machine):
+    machine.write("etc/cron.allow", "bob\n")
+    machine.write(ANN, "@daily old\n")
+    await machine.adopt()
+    machine.write(BOB, "@daily new\n")
+    await machine.edit(ANN, "@daily old\n@daily new\n")
+    assert sorted(machine.running()) == ["ann-old", "bob-new"]
+    assert "cron.allow" in machine.alarms()[0][1]
+
+
+async def test_a_line_gets_no_secret_and_no_other_machine(machine):
+    await machine.adopt()
+    await machine.edit(ANN, "A=${secret:default/key}\nB=${{ run.id }}\n@daily env\n")
+    spec = machine.job("ann-env").spec
+    assert (spec.secrets, spec.has_expressions, spec.labels) == ((), False, ("host=web1",))
+    assert (spec.target.options["user"], spec.target.options["sendmail"]) == ("ann", "ann")
+
+
+async def test_what_a_line_determines_cannot_be_changed_in_chronos(machine):
+    machine.write(SHOP, "0 3 * * * root /srv/dump\n")
+    await machine.adopt()
+    client, path = machine.client, "/api/v1/jobs/default/shop"
+    edit = await client.patch(path, json={"schedule": "@daily"})
+    for refused in (edit, await client.delete(path)):
+        assert (refused.status_code, "/etc/cron.d/shop on web1" in refused.text) == (409, True)
+    assert (await client.patch(path, json={"name": "dump"})).is_success
+    await machine.edit(SHOP, "0 4 * * * root /srv/dump\n")
+    assert machine.running() == {"dump": "0 4 * * * /srv/dump"}
+    assert (await client.delete("/api/v1/adoptions/web1")).is_success
+    assert not machine.running()
+    assert (await client.delete("/api/v1/jobs/default/dump")).is_success
+
+
+async def test_a_copy_is_only_watched(machine):
+    machine.write(SHOP, "0 3 * * * root /srv/dump\n")
+    query = "host=web1&name=/etc/cron.d/shop&enabled=true&upgrade=true"
+    imported = await machine.client.post(
+        f"/api/v1/imports/crontab?{query}", content=(machine.root / SHOP).read_bytes()
+    )
+    assert imported.is_success
+    await machine.adopt(follow=False)
+    await machine.edit(SHOP, "# a comment\n0 3 * * * root /srv/dump\n")
+    assert not machine.alarms()
+    with machine.cron():
+        await machine.edit(ANN, "@daily sync\n")
+    assert [code for code, _ in machine.alarms()] == ["cron_running", "crontab_changed"]
+    assert machine.running() == {"dump-1": "0 3 * * * /srv/dump"}
+    await machine.adopt()
+    assert (sorted(machine.running()), machine.alarms()) == (["ann-sync", "dump-1"], [])
+    assert not machine.job("dump-1").spec.mail_output
+
+
+async def test_only_the_worker_of_a_machine_reports_on_it(tmp_path):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        own, other = [await issue_key(client, name, ["worker"]) for name in ("own", "other")]
+        machine = AdoptedMachine(tmp_path / "web1", door, client)
+        client.headers.update(own)
+        await machine.register()
+        adoption = {"crontabs": machine.crontabs(), "follow": True}
+        assert (await client.put("/api/v1/adoptions/web1", json=adoption)).status_code == 403
+        client.headers.update(bearer(ADMIN))
+        await machine.adopt()
+        machine.write(SHOP, "@daily root /srv/a\n")
+
+        async def report(key, session):
+            body = {"session": session, "crontabs": machine.crontabs()}
+            return await client.post("/api/v1/adoptions/web1/report", json=body, headers=key)
+
+        for refused in (await report(other, "web1"), await report(own, "another")):
+            assert (refused.status_code, machine.running()) == (404, {})
+        # Another key borrows the name while the worker is stopped.
+        await client.delete("/api/v1/workers/web1?session=web1", headers=own)
+        worker = {"session": "s", "labels": {"host": "web1"}, "version": VERSION, "machine": {}}
+        assert (await client.put("/api/v1/workers/web1", json=worker, headers=other)).is_success
+        assert (await report(other, "s")).status_code == 404
+        assert [code for code, _ in machine.alarms()] == ["crontabs_not_watched"]
