@@ -138,7 +138,7 @@ def parse_lines(
         line: Line
         try:
             _check_characters(text)
-            line = _variable(number, text) or _entry(
+            line = _variable(number, text, is_cronie=is_cronie) or _entry(
                 number, text, comment.strip(), has_users=has_users, is_cronie=is_cronie
             )
         except _LineError as error:
@@ -166,7 +166,7 @@ def _check_characters(text: str) -> None:
         raise _LineError(reason, "move the command to a script")
 
 
-def _variable(number: int, text: str) -> Variable | None:
+def _variable(number: int, text: str, *, is_cronie: bool) -> Variable | None:
     if not (match := _VARIABLE.fullmatch(text)):
         return None
     value = written = match["value"].strip(" \t\r")
@@ -176,8 +176,8 @@ def _variable(number: int, text: str) -> Variable | None:
                 "has text after the closing quote of its value, or no closing quote",
                 "quote the whole value, and put a comment on a line of its own",
             )
-        value = quoted[2].rstrip(" \t")
-        if len(value) > 1 and value[0] == value[-1] and value[0] in "'\"":
+        value = quoted[2] if is_cronie else quoted[2].rstrip(" \t")
+        if not is_cronie and len(value) > 1 and value[0] == value[-1] and value[0] in "'\"":
             value = value[1:-1]  # Debian's cron removes a second pair of quotes
     return Variable(
         number=number,
@@ -222,7 +222,7 @@ def _entry(number: int, text: str, comment: str, *, has_users: bool, is_cronie: 
     rest = rest[mail_option.end() :] if mail_option else rest
     if rest.startswith("-"):
         raise _LineError(f"has the option {rest.split()[0]} instead of a command", "remove it")
-    command, stdin = split_percent(rest)
+    command, stdin = split_percent(rest, is_cronie=is_cronie)
     return Entry(
         number=number,
         text=text,
@@ -288,10 +288,10 @@ def _hash_range(unit: Unit, match: re.Match[str]) -> str:
     return f"H({low}-{high})" if match["low"] or match["high"] else "H"
 
 
-def split_percent(command: str) -> tuple[str, str | None]:
+def split_percent(command: str, *, is_cronie: bool = False) -> tuple[str, str | None]:
     r"""Split a crontab command at the first unescaped % into command and standard input.
 
-    This follows Debian's cron, which turns two backslashes into one. cronie keeps both.
+    Debian's cron turns two backslashes into one. cronie keeps both.
 
     >>> split_percent(r"date +\%F"), split_percent("mail bob%Hello%Bob")
     (('date +%F', None), ('mail bob', 'Hello\nBob'))
@@ -299,7 +299,7 @@ def split_percent(command: str) -> tuple[str, str | None]:
     characters: list[str] = []
     is_escaped = False
     for index, character in enumerate(command):
-        if is_escaped and character in "%\\":
+        if is_escaped and character in ("%" if is_cronie else "%\\"):
             characters[-1] = character
         elif character == "%" and not is_escaped:
             input_lines = re.split(r"(?<!\\)%", command[index + 1 :])
