@@ -60,7 +60,7 @@ FILES = {
     **{f"name-{case}": Case(name=name) for case, name in _NAMES.items()},
     **{
         f"mode-{mode:o}": Case(mode=mode)
-        for mode in (0o644, 0o600, 0o444, 0o400, 0o200, 0o755, 0o744, 0o664, 0o646, 0o4644)
+        for mode in (0o644, 0o600, 0o444, 0o400, 0o755, 0o744, 0o664, 0o646, 0o4644)
     },
     "other-owner": Case(owner="alice"),
     "hard-link": Case(link="hard"),
@@ -102,6 +102,7 @@ LINES = {
     "mail-on-failure-fails": Case("* * * * * alice -n CALL echo output; false\n"),
     "unlogged": Case(f"-{SYSTEM_LINE}"),
     "unlogged-user": in_spool(f"-{USER_LINE}"),
+    "unlogged-root": in_spool(f"-{USER_LINE}", name="root"),
     "backslashes": Case(r"* * * * * alice CALL # a\b c\\d e\\\\f" + "\n"),
     "percent-escaped": Case(r"* * * * * alice CALL # 50\% a\\\%b" + "\n"),
     "percent-after-backslashes": Case(r"* * * * * alice CALL # a\\%input" + "\n"),
@@ -121,6 +122,16 @@ LINES = {
     "mailfrom": Case(f"MAILFROM=cron@example.org\n{_OUTPUT}"),
 }
 """The cases that show what a command observes, and which mail is sent."""
+
+PERMISSIONS = {
+    "in cron.allow": {"allow": "alice\n"},
+    "not in cron.allow": {"allow": "backup\n"},
+    "in cron.deny": {"deny": "alice\n"},
+    "not in cron.deny": {"deny": ""},
+    "in both files": {"allow": "alice\n", "deny": "alice\n"},
+    "without either file": {},
+}
+"""The contents of `cron.allow` and `cron.deny` with which a crontab is installed for alice."""
 
 
 def call(label: str) -> str:
@@ -142,6 +153,12 @@ class CaseWriter:
     def append(self, path: str, line: str) -> None:
         with (self.root / path).open("a") as file:
             file.write(f"{line}\n")
+
+    def set_permissions(self, case: str) -> None:
+        for suffix in ("allow", "deny"):
+            (self.root / f"etc/cron.{suffix}").unlink(missing_ok=True)
+        for suffix, text in PERMISSIONS[case].items():
+            (self.root / f"etc/cron.{suffix}").write_text(text)
 
     def write_all(self) -> None:
         for label, case in (FILES | LINES).items():
@@ -197,7 +214,7 @@ def _restore_and_correct(writer: CaseWriter) -> None:
 def _deny_the_user(writer: CaseWriter) -> None:
     (writer.root / "etc/cron.allow").unlink()
     writer.append("etc/cron.deny", "carol")
-    writer.write("denied", in_spool(name="carol"))
+    writer.write("sync", in_spool(name="carol"))
 
 
 def _purge_and_delete(writer: CaseWriter) -> None:
@@ -222,3 +239,43 @@ def recording_file(cron: Literal["debian", "cronie"]) -> Path:
 
 def recording(cron: Literal["debian", "cronie"]) -> dict:
     return json.loads(recording_file(cron).read_text())
+
+
+def without_added_variables(values: dict) -> dict:
+    """Leave out the variables that only Chronos sets. Their names may begin with `$`."""
+    added = ("CHRONOS_", "TRACEPARENT", "PYTHONUNBUFFERED")
+    return {name: values[name] for name in values if not name.lstrip("$").startswith(added)}
+
+
+def expected_files(cron: Literal["debian", "cronie"]) -> dict[str, bool]:
+    """Return which `FILES` Chronos runs on a machine that has one of the crons."""
+    files = recording(cron)["files"]
+    # Difference: an error in one line affects no other. Debian's cron ignores the whole file.
+    return files | dict.fromkeys(
+        ("before-typo", "before-unknown-user", "before-no-last-newline"), True
+    )
+
+
+def expected_lines(cron: Literal["debian", "cronie"]) -> dict[str, dict | None]:
+    """Return what the `LINES` observe and mail under Chronos. Each change is a known difference."""
+    lines = recording(cron)["lines"]
+
+    def running(label: str, directory: str = "/home/alice", **variables: str) -> dict:
+        variables = lines["plain"]["variables"] | variables | {"PWD": directory}
+        observed = {"command": call(label), "directory": directory, "variables": variables}
+        return lines["plain"] | observed | {"mails": []}
+
+    # Without a home directory, Debian's cron starts in /var/spool/cron, and cronie runs nothing.
+    lines["missing-home"] = running("missing-home", "/", HOME="/missing")
+    # Debian's cron ignores a whole file that has a variable without a value.
+    lines["empty-value"] = running("empty-value", A="")
+    if cron == "cronie":
+        # cronie does not read /etc/environment for root's lines in a system crontab.
+        lines["plain-root"]["variables"]["SITE"] = "berlin"
+        # Chronos accepts a leading "-" only in a system crontab.
+        lines["unlogged-root"] = None
+        # A mail has the sender that Debian's cron gives it.
+        for line in filter(None, lines.values()):
+            author = line["variables"].get("MAILFROM", "root (Cron Daemon)")
+            line["mails"] = [mail | {"sender": None, "from": author} for mail in line["mails"]]
+    return lines

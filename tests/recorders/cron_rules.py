@@ -21,18 +21,9 @@ import time
 from datetime import timedelta
 from pathlib import Path
 
-from tests.kit.cron_cases import EVENTS, FILES, LINES, CaseWriter, call, recording_file
+from tests.kit.cron_cases import EVENTS, FILES, LINES, PERMISSIONS, CaseWriter, call, recording_file
 from tests.kit.crontabs import MINUTE
 from tests.kit.servers.cron import Machine, archives
-
-_PERMISSIONS = {
-    "in cron.allow": {"allow": "alice\n"},
-    "not in cron.allow": {"allow": "backup\n"},
-    "in cron.deny": {"deny": "alice\n"},
-    "not in cron.deny": {"deny": ""},
-    "in both files": {"allow": "alice\n", "deny": "alice\n"},
-    "without either file": {},
-}
 
 
 def record(folder: Path, cronie: Path | None = None) -> dict[str, dict]:
@@ -93,12 +84,9 @@ def _record_events(machine: Machine) -> dict[str, list[str]]:
 
 
 def _record_permissions(machine: Machine) -> dict[str, dict[str, bool]]:
-    results = {}
-    for name, files in _PERMISSIONS.items():
-        for file in machine.path("etc").glob("cron.*"):
-            file.unlink()
-        for suffix, text in files.items():
-            machine.write(f"etc/cron.{suffix}", text)
+    writer, results = CaseWriter(machine.root, is_cronie=machine.is_cronie), {}
+    for name in PERMISSIONS:
+        writer.set_permissions(name)
         results[name] = {
             "run by the user": machine.install_crontab("alice", by_root=False),
             "run by root": machine.install_crontab("alice", by_root=True),

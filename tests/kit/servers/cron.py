@@ -64,7 +64,10 @@ PAM_FILES = {
 _CRONIE_PAM = "auth required pam_env.so\n" + "".join(
     f"{kind} required pam_unix.so\n" for kind in ("auth", "account", "session")
 )
-_WITH_SENDMAIL = ("--tmpfs", "/usr/sbin", "--symlink", "/opt/sendmail", "/usr/sbin/sendmail")
+_MAIL_OPTIONS = (
+    *("--tmpfs", "/usr/sbin", "--symlink", "/opt/sendmail", "/usr/sbin/sendmail"),
+    *("--unshare-uts", "--hostname", "web1"),
+)
 _CRONTAB_GID = 4102
 _SYSTEM_FILES = {
     "etc/passwd": "".join(
@@ -202,7 +205,7 @@ class Machine:
             "NO_FAKE_STAT": "1",
         }
         options = [word for variable in variables.items() for word in ("--setenv", *variable)]
-        options += [*_WITH_SENDMAIL, "--unshare-uts", "--hostname", "web1"]
+        options += _MAIL_OPTIONS
         self._set_clock(minute - timedelta(seconds=1))
         command = self._isolated(*options, "--unshare-net", "--as-pid-1", "/opt/cron", "-f")
         # A shell that starts the tests in the background makes them ignore some signals.
@@ -225,7 +228,8 @@ class Machine:
     def worker(self, node: Node) -> Iterator[None]:
         """Run the worker of the host `web1`, and then kill it."""
         boot = ("--ro-bind", str(self.path("run/boot_id")), "/proc/sys/kernel/random/boot_id")
-        command = self._python("app.cli.serve", "worker", "--node", node.url, mounts=boot)
+        mounts = (*boot, *_MAIL_OPTIONS)
+        command = self._python("app.cli.serve", "worker", "--node", node.url, mounts=mounts)
         command += ["--data-dir", "/var/lib/worker", "--config", "/etc/chronos.json"]
 
         def starts():
@@ -287,8 +291,9 @@ class Machine:
 
     def _python(self, *arguments: str, mounts: tuple[str, ...] = ()) -> list[str]:
         folders = sorted({str(ROOT), sys.prefix, sys.base_prefix})
-        mounts += tuple(word for folder in folders for word in ("--ro-bind", folder, folder))
-        return self._isolated(*mounts, "--chdir", str(ROOT), sys.executable, "-m", *arguments)
+        binds = [word for folder in folders for word in ("--ro-bind", folder, folder)]
+        python = ("--chdir", str(ROOT), sys.executable, "-m", *arguments)
+        return self._isolated(*binds, *mounts, *python)
 
     def _isolated(self, *arguments: str) -> list[str]:
         """Return a command that runs in this root. No process of it outlives bubblewrap."""
