@@ -68,7 +68,7 @@ class Options(Checked):
             update={
                 name: map_texts(value, fill, name)
                 for name, value in self
-                if name not in ("connection", "url")
+                if value and name not in ("connection", "url")
             }
         )
 

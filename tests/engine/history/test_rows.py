@@ -114,11 +114,13 @@ def test_user_commands_are_audited_and_automatic_ones_are_not() -> None:
 def test_exactly_the_commands_that_users_can_issue_are_audited() -> None:
     paths = [*ROOT.glob("app/writes/*.py"), *ROOT.glob("app/features/*/*writes.py")]
     paths += [*ROOT.glob("app/features/*/*api.py"), ROOT / "app/features/demo/sales_loader.py"]
+    paths += ROOT.glob("app/features/*/*/api.py")
     source = "".join(path.read_text() for path in paths)
     asked_for = {name for name in COMMANDS if f"{name}(" in source} - {
-        *("Barrier", "PublishEvents", "RecordChannelTest", "RecordPings", "TakeEvents")
+        *("Barrier", "PublishEvents", "RecordChannelTest", "RecordPings", "TakeEvents"),
+        "NoteCrontabs",
     }
-    # The excluded commands come from reads, test results, pings and events, not from users.
+    # The excluded commands come from reads, test results, pings, events and workers, not from users.
     asked_for.add("SaveQuery")  # only earlier releases issue it
     assert asked_for == {name for name, kind in COMMANDS.items() if not kind.IS_AUTOMATIC}
 

@@ -49,7 +49,8 @@ def test_a_namespaces_alarm_reaches_its_team_and_the_operators_but_no_other_team
     assert notify(story, alarm) == [("chat-a", "opened"), *OPENED, ("pager-a", "opened")]
     (incident,) = story.view.incidents()
     needs = AnswerIncident(id=incident.id).required_permissions(story.view)
-    assert (incident.namespace, [*needs]) == ("a", [Need("incident:update", "a")])
+    assert incident.namespace == "a"
+    assert [*needs] == [Need("incident:update", "a", found="such incident")]
 
 
 def test_a_rule_for_the_clusters_alarms_receives_those_of_every_namespace():
