@@ -36,7 +36,7 @@ from engine.model.kinds import KINDS
 from engine.model.resource import SECRET
 
 RETIRED_US: Final = 30 * DAY_US
-RETIRED_MAX: Final = 200
+RETIRED_MAX: Final = 1_000
 """How long, and up to which number, disabled jobs wait for their lines to return."""
 PROBLEMS_PER_FILE: Final = 10
 CONCURRENT_WRITES: Final = 50
