@@ -14,9 +14,8 @@ if TYPE_CHECKING:
 
 EXPRESSION: Final = re.compile(r"\s*([@*]|\w+[=(]|[\d,/-]+ .*\*|[\d\s,/-]*$|([-\d*/,H()]+ +){2})")
 """Matches text that is meant as an expression, even if it is not a valid one."""
-_HALF_OF_DAY: Final = re.compile(
-    r"(?i)[\d ][ap]\.?m\b|morning|afternoon|evening|night|\d (to|until) \d|\d ?- ?\d|between"
-)
+_DATE_AND_TIME: Final = re.compile(r"\s*\d{4}-\d\d-\d\d \d\d?:\d\d")
+_EARLY_TIME: Final = re.compile(r"(?<![\w:+-])[1-7]:\d\d(?![\w:])")
 _WORD: Final = re.compile(r"[^\W\d]{2}")
 _SAMPLE_TIMES_US: Final = (1_578_268_800_000_000, 1_613_088_000_000_000)
 """2020-01-06 and 2021-02-12. The words of a document must mean the same at both times.
@@ -52,7 +51,7 @@ def is_in_words(text: object) -> bool:
     with suppress(InvalidDocument):
         parse_schedule(text)
         return False
-    return bool(_WORD.search(text))
+    return bool(_WORD.search(text) or _DATE_AND_TIME.match(text))
 
 
 def read_schedule(
@@ -65,7 +64,8 @@ def read_schedule(
 
     Args:
         text: the user's input.
-        zone: the job's time zone, which is UTC by default.
+        zone: the job's time zone, which is UTC by default. The words of a document cannot name
+            another one.
         now_us: the time at which a command is given. A document has none, because it must mean
             the same whenever it is applied, so it cannot say "tomorrow".
         current: the job's stored schedule. An interval such as "every two weeks" keeps its days.
@@ -85,6 +85,8 @@ def read_schedule(
             raise InvalidDocument(
                 [Problem("schedule", "its meaning depends on today's date", hint)]
             )
+    if now_us is None and (conflict := zone_conflict(parsed.timezone, zone)):
+        raise InvalidDocument([conflict])
     fields = {
         "schedule": parsed.schedule if parsed.starts_at else on_days_of(current, parsed.schedule),
         "timezone": parsed.timezone,
@@ -94,12 +96,26 @@ def read_schedule(
     return ScheduleReading({name: value for name, value in fields.items() if value}, parsed.notes)
 
 
+def zone_conflict(zone_in_words: str | None, given_zone: str) -> Problem | None:
+    """Return the problem if a schedule's words name another time zone than the one given."""
+    if not (zone_in_words and given_zone) or zone_in_words.lower() == given_zone.lower():
+        return None
+    reason = f"names the time zone {zone_in_words}, but the timezone is given as {given_zone}"
+    return Problem("schedule", reason, "leave one of them out")
+
+
+def dialect_conflict(dialect: object) -> Problem:
+    """Return the problem of a schedule in words that has a dialect other than the default."""
+    reason = f"is in words, which cannot be combined with the dialect {dialect}"
+    return Problem("schedule", reason, "leave out the dialect, or write an expression")
+
+
 def _parse_words(text: str, zone: str, now_us: Instant) -> ParsedSchedule:
     from engine.timing.schedule_grammar.parsing import UnclearPhrase
     from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
 
     try:
-        parsed = parse_schedule_phrase(on_24_hour_clock(text), zone, now_us)
+        parsed = parse_schedule_phrase(text, zone, now_us, prefers_24_hours=True)
     except UnclearPhrase as error:
         hint = f"add one of: {', '.join(error.choices)}" if error.choices else ""
         problem = Problem("schedule", error.question, hint)
@@ -115,11 +131,24 @@ def _parse_words(text: str, zone: str, now_us: Instant) -> ParsedSchedule:
 
 
 def on_24_hour_clock(words: str) -> str:
-    """Read a time such as 7:30 as cron does, unless other words may say which one is meant.
+    """Add a zero to the times that `read_schedule` puts on the 24-hour clock.
 
-    >>> on_24_hour_clock("daily at 7:30 and 19:30"), on_24_hour_clock("every evening at 7:30")
-    ('daily at 7:30 am and 19:30', 'every evening at 7:30')
+    This is for text that is sent to the assistant, which would ask about them.
+
+    >>> on_24_hour_clock("daily at 7:30"), on_24_hour_clock("every evening at 7:30")
+    ('daily at 07:30', 'every evening at 7:30')
     """
-    if _HALF_OF_DAY.search(words):
+    from engine.timing.schedule_grammar.clock_convention import with_24_hour_clock
+    from engine.timing.schedule_grammar.parsing import UnclearPhrase
+    from engine.timing.schedule_grammar.scanner import scan
+    from engine.timing.schedule_grammar.terms import Time
+
+    try:
+        terms = with_24_hour_clock(scan(words))
+    except UnclearPhrase:
         return words
-    return re.sub(r"(?<![\w:+-])([1-9]|1[01]):\d\d(?![\w:])", r"\g<0> am", words)
+    times = [term.clock for term in terms if isinstance(term, Time)]
+    if not times or any(clock.is_bare and not clock.half for clock in times):
+        return words
+    decided = {f"{clock.hour}:{clock.minute:02}" for clock in times if clock.half == "24"}
+    return _EARLY_TIME.sub(lambda time: f"0{time[0]}" if time[0] in decided else time[0], words)

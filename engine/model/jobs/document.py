@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -65,7 +66,7 @@ from engine.timing.dialects import Dialect
 from engine.timing.interval import shortest_interval
 from engine.timing.parse import MANUALLY, Timing, is_reboot, schedule_of
 from engine.timing.schedule import Schedule
-from engine.timing.schedule_words import is_in_words, read_schedule
+from engine.timing.schedule_words import dialect_conflict, is_in_words, read_schedule
 
 NO_RETRIES = RetryPolicy(max_attempts=1)
 FAILURES_MAX = 100_000
@@ -238,6 +239,10 @@ def _with_schedule_expression(
     if not (isinstance(document, Mapping) and is_in_words(document.get("schedule"))):
         return document
     if document.get("dialect") not in (None, Dialect.DEBIAN):
+        with suppress(InvalidDocument):  # anything else may be an expression of that dialect
+            read_schedule(document["schedule"])
+            problems.append(dialect_conflict(document["dialect"]))
+            return {**document, "schedule": "@daily", "dialect": None}
         return document
     zone, current = str(document.get("timezone") or ""), stored.spec.schedule if stored else ""
     try:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
 from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
-from engine.timing.schedule_words import is_in_words
+from engine.timing.schedule_words import is_in_words, read_schedule
 
 SHORT_FIELDS: Final = frozenset({"command", "url", "host"})
 CRON_DEFAULTS: Final[dict[str, Any]] = {
@@ -77,6 +78,9 @@ def expanded_patch(patch: Mapping[str, Any]) -> dict[str, Any]:
         implied["follows_upstream"] = None
     if is_in_words(patch.get("schedule")):
         implied["dialect"] = None
+        with suppress(InvalidDocument):  # it is reported when the patched job is read
+            if "timezone" in read_schedule(patch["schedule"]).fields:
+                implied["timezone"] = None
     if "covers" in patch:
         implied["inherits_covers"] = None
     if patch.get("covers") or ("schedule" in patch and not patch["schedule"]):

@@ -106,7 +106,9 @@ def split_alternatives(terms: Sequence[Term], *, is_one_job: bool) -> list[Claus
 def _segments(terms: Sequence[Term]) -> list[list[Term]]:
     """Split terms wherever a type repeats, or "and" joins two terms about the same thing."""
     segments, follows_and = [list[Term]()], False
-    for term in terms:
+    for previous, term, following in zip(
+        [Comma(), *terms], terms, [*terms[1:], Comma()], strict=False
+    ):
         if isinstance(term, And | Comma):
             follows_and |= isinstance(term, And)
             continue
@@ -116,13 +118,63 @@ def _segments(terms: Sequence[Term]) -> list[list[Term]]:
             raise UnclearPhrase(SEVERAL_SCHEDULES, example="every weekday at 9am and 5pm")
         if follows_and and not isinstance(term, Excluded) and _group(term) in _groups(current):
             segments.append([term])
+        elif isinstance(previous, Comma) and _is_second_frequency(current, term, following):
+            segments.append(_with_own_times([term]))
         elif is_repeated and not isinstance(term, Excluded):
             if term not in current:
-                segments.append([term])
+                is_separated = isinstance(previous, Comma)
+                start = len(current) if is_separated else _start_of_alternative(current, term)
+                segments[-1:] = current[:start], [*_with_own_times(current[start:]), term]
         else:
             current.append(term)
         follows_and = False
     return segments
+
+
+def _is_second_frequency(segment: Sequence[Term], term: Term, following: Term) -> bool:
+    """Return whether a term after a comma is like "hourly" in "every minute, hourly on Sundays".
+
+    In "every minute, every hour, every day", the larger units only confirm the first.
+    """
+    if not isinstance(term, Interval):
+        return False
+    has_own_days = isinstance(following, Weekdays | NthWeekdays | MonthDays)
+    is_adverb = term.text.endswith("ly")
+    if not _has_clock_interval(segment):  # "daily, hourly on weekends"
+        follows_daily = Interval(1, "day") in segment
+        return term.unit in CLOCK_UNITS and is_adverb and has_own_days and follows_daily
+    if term.count > 1:
+        return False
+    if term.unit == "day":
+        return has_own_days
+    return term.unit in CLOCK_UNITS and (is_adverb or has_own_days) and term not in segment
+
+
+def _has_clock_interval(terms: Sequence[Term]) -> bool:
+    return any(isinstance(term, Interval) and term.unit in CLOCK_UNITS for term in terms)
+
+
+def _with_own_times(frequency: list[Term]) -> list[Term]:
+    """Refuse a second frequency such as "daily", which would share the times of the first."""
+    if frequency and not _has_clock_interval(frequency):
+        raise UnclearPhrase(SEVERAL_SCHEDULES, example="every weekday at 9am and 5pm")
+    return frequency
+
+
+def _start_of_alternative(segment: Sequence[Term], repeated: Term) -> int:
+    """Return where the alternative of a repeated term starts, or the length of the segment.
+
+    In "hourly on weekdays, daily on weekends", the alternative of "weekends" starts at "daily".
+    """
+    first = [*map(_kind, segment)].index(_kind(repeated))
+    if not any(isinstance(term, Interval | Time) for term in segment[:first]):
+        return len(segment)
+    later = range(first + 1, len(segment))
+    return next((index for index in later if _is_frequency(segment[index])), len(segment))
+
+
+def _is_frequency(term: Term) -> bool:
+    return isinstance(term, Interval) and not term.is_scope
 
 
 def _kind(term: Term) -> str:

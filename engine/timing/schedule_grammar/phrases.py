@@ -17,6 +17,7 @@ from engine.core.ids import Instant
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.schedule_grammar.builder import build_schedule
 from engine.timing.schedule_grammar.clauses import Clause
+from engine.timing.schedule_grammar.clock_convention import with_24_hour_clock
 from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
 from engine.timing.schedule_grammar.scanner import scan
 from engine.timing.schedule_grammar.tasks import (
@@ -56,8 +57,12 @@ _DAILY: Final = Interval(1, "day", text="every day")
 _CONFIRMED: Final = re.compile(rf", *([^\s,]+) {CONFIRMATION}\b", re.IGNORECASE)
 
 
-def parse_schedule_phrase(phrase: str, timezone: str, now: Instant) -> ParsedSchedule:
+def parse_schedule_phrase(
+    phrase: str, timezone: str, now: Instant, *, prefers_24_hours: bool = False
+) -> ParsedSchedule:
     """Parse an English phrase into a schedule, interpreted in the given time zone.
+
+    With `prefers_24_hours`, a time such as 7:30 is on the 24-hour clock instead of being unclear.
 
     Raises:
         UnclearPhrase: the phrase is ambiguous or does not describe a schedule.
@@ -74,7 +79,10 @@ def parse_schedule_phrase(phrase: str, timezone: str, now: Instant) -> ParsedSch
         return written
     local_now = datetime.fromtimestamp(now / 1e6, ZoneInfo(find_zone(timezone).name))
     confirmed = {word.lower() for word in _CONFIRMED.findall(phrase)}
-    parsed = _parse_terms(scan(_CONFIRMED.sub("", phrase)), confirmed, local_now)
+    terms = scan(_CONFIRMED.sub("", phrase))
+    if prefers_24_hours:
+        terms = with_24_hour_clock(terms)
+    parsed = _parse_terms(terms, confirmed, local_now)
     if not _is_valid(parsed, timezone):
         raise UnclearPhrase(
             f"the text describes the schedule {parsed.schedule}, which never fires",
