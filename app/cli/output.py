@@ -10,6 +10,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
+from app.cli.text_width import padded, text_width
 from app.cli.times import local_time, with_local_times
 
 
@@ -109,10 +110,10 @@ def _with_local_cells(lines: Sequence[Sequence[str]]) -> list[list[str]]:
 
 def _aligned(lines: Sequence[Sequence[str]]) -> list[str]:
     widths = [
-        max((len(cell) for cell in column if len(cell) <= PADDED_WIDTH_MAX), default=0)
+        max((width for width in map(text_width, column) if width <= PADDED_WIDTH_MAX), default=0)
         for column in zip(*lines, strict=True)
     ]
-    return ["  ".join(map(str.ljust, line, widths)).rstrip() for line in lines]
+    return ["  ".join(map(padded, line, widths)).rstrip() for line in lines]
 
 
 def _cell(item: Mapping[str, Any], column: str) -> str:

@@ -109,7 +109,7 @@ def _table(records: list[Any]) -> list[str]:
         }
         for record in records
     ]
-    return rows(lines, COLUMNS)
+    return rows(lines, COLUMNS, optional=("times", "ip_address", "namespace", "changed"))
 
 
 def _change_summary(record: types.AuditRecord) -> str:

@@ -49,9 +49,7 @@ COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
     *("scheduled_time", "for_date", "took", "attempts", "node_id", "cause"),
 )
-_OPTIONAL_COLUMNS: Final = (
-    *("node_id", "attempts", "trigger", "took", "for_date", "namespace", "cause"),
-)
+_OPTIONAL_COLUMNS: Final = ("node_id", "attempts", "trigger", "took", "for_date", "namespace")
 _SHOWN_SEPARATELY: Final = frozenset(
     {"attempts_detail", "response", "warnings", "metrics"}
     | {"cause", "cause_line", "cpu_ms", "peak_memory_bytes"}
