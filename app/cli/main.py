@@ -34,6 +34,7 @@ from app.cli.files import Encoding, remember_encoding
 from app.cli.guidance import GUIDANCE, add_hint, common_commands, examples_of, suggest_commands
 from app.cli.parameter_marks import has_mark, takes_program
 from app.cli.parameters import convert_simple_values, hide_types_of_flags
+from app.cli.periods import with_period
 from app.cli.session import (
     ApiKey,
     Confirmed,
@@ -134,7 +135,9 @@ class FeatureCommands(TyperGroup):
             if (command := self.commands.get(word) or self._find(word)) is not None:
                 command.epilog = examples_of(self.prefix + word) or command.epilog
                 add_completion(command)
-                command = with_qualified_jobs(with_home_default(command), self.name or "")
+                command = with_qualified_jobs(
+                    with_home_default(with_period(command)), self.name or ""
+                )
                 return with_count_check(with_namespace_option(command, self.name or ""))
         singular = re.sub(r"ies$", "y", cmd_name).removesuffix("s")
         group = self._find(singular)

@@ -19,9 +19,10 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.timing.fields import MONTH_WORDS
 
-Direction = Literal["past", "start", "end"]
-"""What a time is for: looking back, or the start or the end of something that is planned."""
+Direction = Literal["past", "any", "start", "end"]
+"""What a time is for: looking back, looking either way, or the start or the end of a plan."""
 HINT: Final = 'such as "02:00", "yesterday 02:00", "2026-12-18 02:00" or "2 h ago"'
+FUTURE_HINT: Final = 'such as "06:00", "tomorrow 6am", "Friday 18:00" or "in 2 h"'
 _NAMED: Final = {"yesterday": -1, "today": 0, "tomorrow": 1}
 _MONTHS: Final = "|".join(MONTH_WORDS)
 _UNITS: Final = {"s": 1, "m": 60, "h": 3_600, "d": 86_400, "w": 604_800}
@@ -33,6 +34,11 @@ _AMOUNT: Final = re.compile(
 _RELATIVE: Final = re.compile(r"^(?P<ahead>in )?(?P<duration>.+?)(?P<past> ago)?$", re.IGNORECASE)
 _TIME_FIRST: Final = re.compile(rf"^(\d\d?:\d\d(?::\d\d)?) ({'|'.join(_NAMED)})\b", re.IGNORECASE)
 """Matches the console's "02:00 today", which is read as "today 02:00"."""
+_SPOKEN_TIME: Final = re.compile(
+    r"\b(?:at )?(?:(?P<word>noon|midnight)"
+    r"|(?<!:)(?P<hour>1[0-2]|0?[1-9])(?P<minute>:\d\d)? ?(?P<half>[ap])m)\b",
+    re.IGNORECASE,
+)
 _ABSOLUTE: Final = re.compile(
     rf"""(?: (?P<named>{"|".join(_NAMED)})
            | (?P<iso>\d{{4}}-\d\d-\d\d)
@@ -79,7 +85,7 @@ def parse_moment(
     Raises:
         InvalidDocument: the text is not a valid time.
     """
-    normalized = _TIME_FIRST.sub(r"\2 \1", " ".join(text.split()))
+    normalized = with_digits(text)
     try:
         tz = ZoneInfo(zone) if zone else None
         return from_datetime(
@@ -104,8 +110,9 @@ def parse_time(
 ) -> Instant:
     """Parse a time whose purpose is known, so that a bare duration such as "1d" is one too.
 
-    For a start or an end, a duration counts from now on, and a weekday or a date without a year is
-    the next such day. A start may be earlier today, whereas an end is still to come.
+    A duration counts from now on, except for the past. For a start or an end, a weekday or a date
+    without a year is the next such day. A start may be earlier today, whereas an end is still to
+    come.
 
     >>> from engine.core.clock import rfc3339
     >>> now = 1_795_617_000_000_000  # 2026-11-25T14:30:00Z
@@ -115,19 +122,88 @@ def parse_time(
     Raises:
         InvalidDocument: the text is not a valid time.
     """
-    text = " ".join(text.split())
+    text = with_digits(text)
+    if _may_mean_months(text):
+        reason = f"{text!r} may mean minutes or months"
+        raise InvalidDocument([Problem(field, reason, 'such as "1m" or "30d"')])
     if (duration_us := _duration_us(text)) is not None:
         at_us = now_us - duration_us if direction == "past" else now_us + duration_us
         return min(max(at_us, 0), _LATEST_US)
     latest_us = parse_moment(text, zone, now_us, field)
-    if direction == "past":
+    if direction in ("past", "any"):
         return latest_us
     earliest_us = parse_moment("today", zone, now_us) if direction == "start" else now_us
     if latest_us >= earliest_us:
         return latest_us
-    is_time_of_day = (match := _ABSOLUTE.fullmatch(text)) and match.start("hour") == 0
-    upcoming = f"tomorrow {text}" if is_time_of_day else text
+    upcoming = f"tomorrow {text}" if is_time_of_day(text) else text
     return parse_moment(upcoming, zone, now_us, field, looks_ahead=True)
+
+
+def parse_end(
+    text: str, zone: str | None, now_us: Instant, start_us: Instant, *, direction: Direction
+) -> Instant:
+    """Parse the end of a period, which may turn out not to be after its start.
+
+    If the latest such time is not after the start, a time of day or a weekday is the first one
+    that is. A duration counts from the start, except for the past.
+
+    Raises:
+        InvalidDocument: the text is not a valid time.
+    """
+    if direction != "past" and parse_length(text) is not None:
+        return parse_time(text, zone, start_us, direction="end")
+    latest_us = parse_time(text, zone, now_us)
+    if latest_us > start_us:
+        return latest_us
+    if is_time_of_day(text) or _is_weekday(text):
+        return parse_time(text, zone, start_us + 1, direction="end")
+    return parse_time(text, zone, now_us, direction=direction)
+
+
+def parse_length(text: str) -> int | None:
+    """Parse a duration such as "1h30m", "1w" or "2 hours" into microseconds, or return None."""
+    text = " ".join(text.split())
+    return None if _may_mean_months(text) else _duration_us(text)
+
+
+def _may_mean_months(text: str) -> bool:
+    match = _AMOUNT.fullmatch(text)
+    return match is not None and match["unit"] == "M"
+
+
+def with_digits(text: str) -> str:
+    """Return a time in its standard spelling, with the time of day last and in digits.
+
+    >>> with_digits("6pm tomorrow"), with_digits("Friday at noon")
+    ('tomorrow 18:00', 'Friday 12:00')
+    """
+    text = " ".join(text.split())
+    standard = _TIME_FIRST.sub(r"\2 \1", _SPOKEN_TIME.sub(_in_digits, text))
+    return standard if _ABSOLUTE.fullmatch(standard) else text
+
+
+def _in_digits(match: re.Match[str]) -> str:
+    if match["word"]:
+        return "12:00" if match["word"].lower() == "noon" else "00:00"
+    hour = int(match["hour"]) % 12 + (12 if match["half"].lower() == "p" else 0)
+    return f"{hour:02}{match['minute'] or ':00'}"
+
+
+def is_time_of_day(text: str) -> bool:
+    """Return whether a text is a time without a day, such as "06:00" or "6am UTC"."""
+    match = _ABSOLUTE.fullmatch(with_digits(text))
+    return match is not None and match.start("hour") == 0
+
+
+def depends_on_zone(text: str) -> bool:
+    """Return whether a text has a time of day, but no time zone."""
+    match = _ABSOLUTE.fullmatch(with_digits(text))
+    return bool(match and match["hour"] and not match["zone"])
+
+
+def _is_weekday(text: str) -> bool:
+    match = _ABSOLUTE.fullmatch(with_digits(text))
+    return bool(match and match["weekday"] and not (match["day"] or match["day_after"]))
 
 
 def is_relative(text: str) -> bool:

@@ -10,7 +10,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.output import write
 from app.cli.resources import delete_all
 from app.cli.session import connected, print_notice
-from app.cli.times import END_TIME
+from app.cli.times import FUTURE_TIME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -46,7 +46,9 @@ def create(
     ] = None,
     expires: Annotated[
         str,
-        typer.Option(help="When the key expires: a time, or a duration such as 90d.", **END_TIME),
+        typer.Option(
+            help="When the key expires: a time, or a duration such as 90d.", **FUTURE_TIME
+        ),
     ] = "",
     owner: Annotated[
         str,

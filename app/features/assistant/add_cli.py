@@ -116,13 +116,12 @@ def add(
             is_here = host == local_host(client) if host else _is_local(client.url)
             for warning in command_warnings(run, directory, variables, is_here=is_here):
                 print_warning(warning)
-        document: Any = {
-            key: value
-            for key, value in (
-                fields | {"timezone": zone} | schedule_fields(schedule, zone)
-            ).items()
-            if value
-        }
+        stored = fields | {"timezone": zone} | schedule_fields(schedule, zone)
+        if timezone and stored["timezone"].lower() != timezone.lower():
+            print_warning(
+                f"--timezone {timezone} is ignored, because the schedule names {stored['timezone']}"
+            )
+        document: Any = {key: value for key, value in stored.items() if value}
         pack_code(client, [FileDocument(document, "--code")], dry_run=dry_run)
         job: Any = client.jobs.create(document, dry_run=dry_run)
         timing: Any = job if dry_run else client.jobs.next_fires(job["id"], count=1)

@@ -13,7 +13,7 @@ from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, fields, rows, show, table_of, write
 from app.cli.parameter_marks import names_job
 from app.cli.session import connected
-from app.cli.times import END_TIME, PAST_TIME, START_TIME, local_time, with_local_times
+from app.cli.times import ANY_TIME, FUTURE_TIME, WINDOW_START, local_time, with_local_times
 from engine.core.english import abridged_list
 
 if TYPE_CHECKING:
@@ -138,14 +138,15 @@ def batch(
         str | None, typer.Option(help="Time zone of --hours. Defaults to UTC.")
     ] = None,
     since: Annotated[
-        str | None, typer.Option(help="Start of the period. Defaults to now.", **PAST_TIME)
+        str | None, typer.Option(help="Start of the period. Defaults to now.", **WINDOW_START)
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option(help="End of the period. Defaults to 12 hours after its start.", **START_TIME),
+        typer.Option(help="End of the period. Defaults to 12 hours after its start.", **ANY_TIME),
     ] = None,
     by: Annotated[
-        str | None, typer.Option(help="Show the chance of finishing by this deadline.", **END_TIME)
+        str | None,
+        typer.Option(help="Show the chance of finishing by this deadline.", **FUTURE_TIME),
     ] = None,
     disabled: Annotated[
         bool, typer.Option("--disabled", help="Include disabled jobs as if they were enabled.")

@@ -56,8 +56,8 @@ def watch(
         ),
     ],
     timezone: Annotated[
-        str, typer.Option(help="Time zone of the machine on which the external job runs.")
-    ] = "UTC",
+        str, typer.Option(help="Time zone of the external job. Defaults to UTC.")
+    ] = "",
     grace: Annotated[str, typer.Option(help="How late a run's first ping may arrive.")] = "5m",
     longest: Annotated[str, typer.Option(help="Maximum duration of a run.")] = "1h",
     output: OutputOption = Output.TABLE,
@@ -68,8 +68,8 @@ def watch(
         document: Any = {
             "name": short,
             "namespace": namespace or "default",
-            "timezone": timezone,
-            **schedule_fields(schedule, timezone),
+            "timezone": timezone or "UTC",
+            **schedule_fields(schedule, timezone, is_zone_given=bool(timezone)),
             "dispatch": {
                 "type": "heartbeat",
                 "heartbeat": {"grace": grace, "longest": longest},

@@ -13,6 +13,7 @@ from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.parameter_marks import names_job
 from app.cli.session import WRONG_USAGE, connected, refuse
+from app.cli.times import DURATION
 from engine.core import limits
 from engine.core.errors import InvalidDocument
 
@@ -106,7 +107,9 @@ def act(
     namespace: Namespace = None,
     tag: Tags = None,
     q: Words = None,
-    length: Annotated[str, typer.Option("--for", help="Duration of the pause, such as 2h.")] = "",
+    length: Annotated[
+        str, typer.Option("--for", help="Duration of the pause, such as 2h.", **DURATION)
+    ] = "",
     note: Note = "",
     dry_run: DryRun = False,
     output: OutputOption = Output.TABLE,

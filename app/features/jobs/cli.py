@@ -41,8 +41,7 @@ COLUMNS: Final = (
     *("health", "next_run", "last_run", "last_status", "id"),
 )
 OPTIONAL_COLUMNS: Final = (
-    *("id", "enabled", "last_status", "timezone", "last_run", "host", "next_run", "health"),
-    "command",
+    *("id", "last_status", "timezone", "last_run", "host", "command", "next_run"),
 )
 """The columns that a narrow terminal leaves out, the least important first."""
 
@@ -237,7 +236,13 @@ def _with_typed_timing(patch: dict[str, Any], job: Mapping[str, Any]) -> dict[st
             patch = patch | {name: as_rfc3339(patch[name], direction=direction)}
     if not isinstance(text := patch.get("schedule"), str):
         return patch
-    timing = schedule_fields(text, str(patch.get("timezone") or job["timezone"]), job["schedule"])
+    timing = schedule_fields(
+        text,
+        str(patch.get("timezone") or job["timezone"]),
+        job["schedule"],
+        is_zone_given=bool(patch.get("timezone")),
+        dialect=str(patch.get("dialect") or ""),
+    )
     needs_default_dialect = timing["schedule"] != text and job.get("dialect", "debian") != "debian"
     return patch | timing | ({"dialect": None} if needs_default_dialect else {})
 

@@ -16,8 +16,7 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.schedules import SCHEDULE, schedule_fields
 from app.cli.session import connected
 from app.cli.times import (
-    END_TIME,
-    START_TIME,
+    ANY_TIME,
     format_time,
     local_time,
     with_local_times,
@@ -48,8 +47,9 @@ def explain(
         typer.Argument(help='The schedule, such as "25 2 * * 1-5" or "daily at 3am".', **SCHEDULE),
     ],
     timezone: Annotated[
-        str, typer.Option(help="Time zone in which the schedule is evaluated.")
-    ] = "UTC",
+        str,
+        typer.Option(help="The schedule's time zone. Defaults to UTC, or the local one for words."),
+    ] = "",
     dialect: Annotated[
         str, typer.Option(help="Cron dialect: debian, quartz, robfig, kubernetes or aws.")
     ] = "debian",
@@ -60,10 +60,10 @@ def explain(
         ),
     ] = "debian",
     starts_at: Annotated[
-        str, typer.Option(help="The schedule does not fire before this time.", **START_TIME)
+        str, typer.Option(help="The schedule does not fire before this time.", **ANY_TIME)
     ] = "",
     ends_at: Annotated[
-        str, typer.Option(help="The schedule does not fire at or after this time.", **END_TIME)
+        str, typer.Option(help="The schedule does not fire at or after this time.", **ANY_TIME)
     ] = "",
     calendar: Annotated[
         str, typer.Option(help="Business calendar that the schedule follows.")
@@ -95,10 +95,11 @@ def explain(
     Also shows how the next daylight saving time change affects it.
     """
     with connected(context) as client:
-        timing = schedule_fields(schedule, timezone)
+        zone = timezone or _default_zone(schedule)
+        timing = schedule_fields(schedule, zone, is_zone_given=bool(timezone), dialect=dialect)
         data = client.preview_schedule(
             schedule=timing["schedule"],
-            timezone=timing.get("timezone", timezone) or None,
+            timezone=timing.get("timezone", zone),
             dialect=dialect or None,
             dst=dst or None,
             starts_at=starts_at or timing.get("starts_at"),
@@ -116,6 +117,16 @@ def explain(
     if effect := data.get("effect"):
         lines.append(with_local_times(f"{effect['words']}."))
     show(data, output, lines)
+
+
+def _default_zone(schedule: str) -> str:
+    """Return the zone in which `job add` would read words. An expression is in UTC."""
+    from app.config.environment import timezone_variable
+    from app.config.machine import machine_timezone
+    from engine.timing.schedule_words import is_in_words
+
+    local_zone = timezone_variable() or machine_timezone()
+    return local_zone if local_zone and is_in_words(schedule) else "UTC"
 
 
 def _timing(data: types.NextFires | types.Preview) -> Iterator[str]:

@@ -77,9 +77,14 @@ def logs(
     is_run = run.startswith("exe_")
     options = _Options(follow, attempt, tail, grep, timestamps)
     is_period = bool(since or until)
-    if is_period and (is_run or follow or attempt or (grep and tail)):
-        reason = "needs a job, and cannot be combined with --follow, --attempt or --grep --tail"
+    if is_period and is_run:
+        raise typer.BadParameter("needs a job, not the ID of a run", param_hint="--since")
+    if is_period and (follow or attempt):
+        reason = "cannot be combined with --follow or --attempt"
         raise typer.BadParameter(reason, param_hint="--since")
+    if is_period and grep and tail:
+        reason = "cannot be combined with --grep when searching a period"
+        raise typer.BadParameter(reason, param_hint="--tail")
     with connected(context) as client:
         if is_period:
             if grep:

@@ -13,7 +13,7 @@ from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
-from app.cli.times import local_time
+from app.cli.times import DURATION, local_time
 from app.client.errors import ApiError
 
 if TYPE_CHECKING:
@@ -200,7 +200,7 @@ def snooze(
     context: typer.Context,
     identity: Id,
     duration: Annotated[
-        str, typer.Option("--for", metavar="DURATION", help="How long. 0s ends a snooze.")
+        str, typer.Option("--for", help="How long. 0s ends a snooze.", **DURATION)
     ] = "2h",
 ) -> None:
     """Hold back an incident's updates, reminders and escalations for a while."""

@@ -9,7 +9,7 @@ import typer
 from app.cli.options import RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
-from app.cli.times import PAST_TIME
+from app.cli.times import PAST_TIME, WINDOW_START
 
 LANES: Final = ("lane", "runs", "failed", "open", "planned", "next")
 DAYS: Final = ("date", "runs", "failed", "skipped", "duration_p95_ms", "lateness_p95_ms")
@@ -20,7 +20,7 @@ def timeline(
     since: Annotated[
         str | None,
         typer.Option(
-            help="Start of the time window. Defaults to one hour before its end.", **PAST_TIME
+            help="Start of the time window. Defaults to one hour before its end.", **WINDOW_START
         ),
     ] = None,
     until: Annotated[

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
@@ -12,7 +14,15 @@ from app.cli.conventions import qualified
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected, print_notice, refuse
-from app.cli.times import END_TIME, PAST_TIME, START_TIME, with_local_times
+from app.cli.times import (
+    DURATION,
+    FUTURE_TIME,
+    TIME_AS_TYPED,
+    as_rfc3339,
+    local_time,
+    with_local_times,
+)
+from app.client.errors import ApiError
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient
@@ -35,12 +45,14 @@ def pause(
     length: Annotated[
         str,
         typer.Option(
-            "--for", help="Duration of the pause, such as 2h. By default, it lasts until resumed."
+            "--for",
+            help="Duration of the pause, such as 2h. By default, it lasts until resumed.",
+            **DURATION,
         ),
     ] = "",
-    until: Annotated[str, typer.Option(help="When the pause ends.", **END_TIME)] = "",
+    until: Annotated[str, typer.Option(help="When the pause ends.", **FUTURE_TIME)] = "",
     start: Annotated[
-        str, typer.Option("--from", help="When the pause starts. Defaults to now.", **START_TIME)
+        str, typer.Option("--from", help="When the pause starts. Defaults to now.", **FUTURE_TIME)
     ] = "",
     note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
     namespace: ScopeNamespace = "",
@@ -60,7 +72,18 @@ def pause(
         document["namespace"] = namespace
     with connected(context) as client:
         data = client.pauses.create(document)
+        if scope == "all":
+            _mention_job_named_all(client, namespace, data["id"])
     show(data, output, _table([data]))
+
+
+def _mention_job_named_all(client: ApiClient, namespace: str, pause_id: str) -> None:
+    with suppress(ApiError):  # there is no such job
+        job = client.jobs.read(qualified("all", namespace))
+        print_notice(
+            f"this pauses all jobs. To pause only the job named all, run: chronosctl job resume "
+            f"{pause_id}; chronosctl job pause {job['namespace']}/all"
+        )
 
 
 def resume(
@@ -75,15 +98,14 @@ def resume(
     namespace: ScopeNamespace = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
-    """End a pause now, or cancel it if it has not started yet."""
+    """End a pause now. To cancel one that has not started yet, give its ID."""
     with connected(context) as client:
         is_id = _PAUSE_ID.fullmatch(target)
-        identities = [target] if is_id else _pauses_to_end(client, target, namespace)
-        ended = [client.pauses.end(identity) for identity in identities]
-        lines = [f"{pause['id']} ({_subject(pause)}) has ended" for pause in ended]
-        show(ended[0] if is_id else ended, output, lines)
+        ended = client.pauses.end(target if is_id else _pause_to_end(client, target, namespace))
+        line = f"{ended['id']} ({_subject(ended)}) has ended; it was set {_author_and_note(ended)}"
+        show(ended if is_id else [ended], output, [line])
         if not is_id and _is_job(target):
-            job = client.jobs.read(ended[0]["job_name"])
+            job = client.jobs.read(ended["job_name"])
             if other := job.get("paused"):
                 print_notice(_other_pause_notice(job, other))
 
@@ -96,8 +118,19 @@ def _subject(pause: Mapping[str, Any]) -> str:
     return str(pause["job_name"] or pause["scope"])
 
 
-def _pauses_to_end(client: ApiClient, scope: str, namespace: str) -> list[str]:
-    """Return the active pauses with exactly this scope, or else its only planned one."""
+def _author_and_note(pause: Mapping[str, Any]) -> str:
+    return f"by {pause['by']}: {pause['note']}" if pause["note"] else f"by {pause['by']}"
+
+
+def _listed(pauses: Sequence[Mapping[str, Any]]) -> str:
+    return "".join(
+        f"\n  {pause['id']}  from {local_time(pause['from'])}, {_author_and_note(pause)}"
+        for pause in pauses
+    )
+
+
+def _pause_to_end(client: ApiClient, scope: str, namespace: str) -> str:
+    """Return the ID of the only active pause with exactly this scope, or refuse."""
     job = None
     if _is_job(scope):
         job = client.jobs.read(qualified(scope.removeprefix("job:"), namespace))
@@ -108,17 +141,28 @@ def _pauses_to_end(client: ApiClient, scope: str, namespace: str) -> list[str]:
         if _subject(pause) == scope
         and (not scope.startswith("tag:") or pause.get("namespace", "") == namespace)
     ]
-    if active := [pause["id"] for pause in own if pause["state"] == "active"]:
-        return active
+    active = [pause for pause in own if pause["state"] == "active"]
+    if len(active) != 1:
+        refuse(_resume_refusal(scope, job, active, own))
+    return active[0]["id"]
+
+
+def _resume_refusal(
+    scope: str,
+    job: Mapping[str, Any] | None,
+    active: Sequence[Mapping[str, Any]],
+    own: Sequence[Mapping[str, Any]],
+) -> str:
+    command = "chronosctl job resume ID"
+    if active:
+        return f"{scope} has several active pauses; to end one: {command}{_listed(active)}"
     if job and (other := job.get("paused")):
-        refuse(_other_pause_notice(job, other))
-    if len(own) > 1:
-        refuse(f"{scope} has several planned pauses; name one: {', '.join(p['id'] for p in own)}")
-    if not own and job and not job["enabled"]:
-        refuse(f"{scope} is disabled, not paused; to enable it: chronosctl job enable {scope}")
-    if not own:
-        refuse(f"{scope} is not paused; to list the pauses: chronosctl job pauses")
-    return [own[0]["id"]]
+        return _other_pause_notice(job, other)
+    if own:
+        return f"{scope} is not paused now; to cancel a planned pause: {command}{_listed(own)}"
+    if job and not job["enabled"]:
+        return f"{scope} is disabled, not paused; to enable it: chronosctl job enable {scope}"
+    return f"{scope} is not paused; to list the pauses: chronosctl job pauses"
 
 
 def _other_pause_notice(job: Mapping[str, Any], pause: Mapping[str, Any]) -> str:
@@ -130,7 +174,7 @@ def _other_pause_notice(job: Mapping[str, Any], pause: Mapping[str, Any]) -> str
 
 def _table(pauses: Sequence[Mapping[str, Any]]) -> list[str]:
     shown = [{**pause, "scope": _subject(pause)} for pause in pauses]
-    return rows(shown, COLUMNS, optional=("namespace", "by", "from", "note", "state"))
+    return rows(shown, COLUMNS, optional=("namespace", "by", "state", "note"))
 
 
 @list_command(name="id")
@@ -151,7 +195,7 @@ def why(
     at: Annotated[
         str,
         typer.Argument(
-            help="The time to explain. Defaults to the job's latest fire time.", **PAST_TIME
+            help="The time to explain. Defaults to the job's latest fire time.", **TIME_AS_TYPED
         ),
     ] = "",
     output: OutputOption = Output.TABLE,
@@ -161,7 +205,9 @@ def why(
     The explanation is based on recorded events.
     """
     with connected(context) as client:
-        data = client.jobs.explain(ref, at=at or None)
+        data = client.jobs.explain(ref, at=as_rfc3339(at) or None)
+        if _is_before_fire_of_day(at, data):
+            data = client.jobs.explain(ref, at=data["after"])
     day = f" (for {data['date']})" if "date" in data else ""
     lines = [f"{data['at']}{day}: {data['words']}"]
     lines += [f"  {fact['at']}  {fact['words']}" for fact in data["facts"]]
@@ -169,6 +215,16 @@ def why(
         around = [data["before"] or "none", data["after"] or "none"]
         lines.append(f"fire times around it: {around[0]} before, {around[1]} after")
     show(data, output, map(with_local_times, lines))
+
+
+def _is_before_fire_of_day(text: str, explanation: Mapping[str, Any]) -> bool:
+    """Return whether a text names a whole day, in which the job fires after midnight."""
+    from engine.timing.moments import is_day  # slow to import
+
+    if not (is_day(text) and explanation["verdict"] == "no_fire_time" and explanation["after"]):
+        return False
+    midnight, fire = map(datetime.fromisoformat, (as_rfc3339(text), explanation["after"]))
+    return midnight.astimezone().date() == fire.astimezone().date()
 
 
 def _may_apply_to(pause: Mapping[str, Any], namespace: str) -> bool:

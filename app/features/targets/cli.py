@@ -9,7 +9,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, fields, show, write
 from app.cli.session import connected
-from app.cli.times import END_TIME, local_time
+from app.cli.times import DURATION, FUTURE_TIME, local_time
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -30,9 +30,10 @@ Length = Annotated[
     typer.Option(
         "--for",
         help="How long the circuit breaker stays in this state, such as 2h. Defaults to 1h.",
+        **DURATION,
     ),
 ]
-Until = Annotated[str, typer.Option(help="When the manual override ends.", **END_TIME)]
+Until = Annotated[str, typer.Option(help="When the manual override ends.", **FUTURE_TIME)]
 Reason = Annotated[
     str, typer.Option(help="Reason for the change, shown to everyone whose runs are waiting.")
 ]

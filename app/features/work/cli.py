@@ -14,6 +14,7 @@ from app.cli.output import Output, OutputOption, show
 from app.cli.repairs import follow_repair, run_repair, summary, work_table
 from app.cli.session import connected
 from app.cli.times import WORK_DATE, WORK_TIME
+from app.features.work.zone_notices import mention_job_zones
 from engine.core.english import abridged_list
 
 if TYPE_CHECKING:
@@ -31,10 +32,16 @@ Tags = Annotated[list[str] | None, typer.Option("--tag", help="Also the jobs wit
 Namespace = Annotated[str, typer.Option("--namespace", "-n", help="Namespace of the jobs.")]
 Since = Annotated[
     str,
-    typer.Option(help="A duration before now, a time, or the date of the first work.", **WORK_TIME),
+    typer.Option(
+        help="A duration before now, or a time or the first work's date in each job's time zone.",
+        **WORK_TIME,
+    ),
 ]
 Until = Annotated[
-    str, typer.Option(help="End of the period (exclusive). Defaults to now.", **WORK_TIME)
+    str,
+    typer.Option(
+        help="End of the period (exclusive), in each job's time zone. Defaults to now.", **WORK_TIME
+    ),
 ]
 Identity = Annotated[str, typer.Argument(metavar="REPAIR", help="ID of the repair.")]
 
@@ -137,6 +144,8 @@ def repair(
         raise typer.BadParameter("needs --date or --since", param_hint="--mark-wrong")
     request = cast("types.RepairRequest", {**selection, **options})  # the node validates `which`
     with connected(context) as client:
+        if not (incidents or dates):
+            mention_job_zones(client, since, until, jobs or [], tags or [], namespace)
         if since == DEFAULT_PERIOD and not (incidents or dates) and (jobs or tags or namespace):
             _mention_older_work(client, jobs, tags, namespace)
         run_repair(
@@ -164,6 +173,7 @@ def outstanding(
     until: Until = "",
 ) -> None:
     """List the failed, missed and out-of-date work, newest first."""
+    mention_job_zones(listing.client, since, until, jobs or [], tags or [], namespace)
     page = listing.client.work.list(
         job=jobs,
         tag=tags,

@@ -16,7 +16,7 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.parameter_marks import names_resource
 from app.cli.run_inputs import inputs_of
 from app.cli.session import connected
-from app.cli.times import DEADLINE, START_TIME, local_time, with_local_times
+from app.cli.times import ANY_TIME, DEADLINE, local_time, with_local_times
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.actors import done_by
 from app.client.errors import Unreachable
@@ -90,9 +90,7 @@ def plan(
     ] = None,
     begins: Annotated[
         str,
-        typer.Option(
-            help="Start of the run. Defaults to the next fire time, or now.", **START_TIME
-        ),
+        typer.Option(help="Start of the run. Defaults to the next fire time, or now.", **ANY_TIME),
     ] = "",
     by: Annotated[
         str,

@@ -265,3 +265,49 @@ def test_apply_shows_and_explains_what_yaml_makes_of_a_command(run):
     assert "YAML" not in apply("command: |\n  cd /tmp\n  touch x").stderr
     assert "command: {run: ..., user: ...}" in apply("command: ls\nuser: root").stderr
     assert "begins with [" in apply("command: [ -x /opt/x ] && /opt/x").stderr
+
+
+def test_resuming_by_name_ends_only_a_single_active_pause(run):
+    run("job", "add", "all", "-s", "@daily", "--url", "http://127.0.0.1:9/")
+    run("job", "pause", "job:all", "--from", "7d")
+    assert "planned" in run("job", "resume", "job:all").stderr
+    run("job", "pause", "job:all", "--note", "DB is corrupt")
+    mine = json.loads(run("job", "pause", "job:all", "-o", "json").stdout)["id"]
+    several = run("job", "resume", "job:all")
+    assert (several.exit_code, "DB is corrupt" in several.stderr) == (1, True)
+    run("job", "resume", mine)
+    assert "DB is corrupt" in run("job", "resume", "job:all").stdout
+    assert "job pause default/all" in run("job", "pause", "all").stderr
+
+
+def test_a_zone_in_words_never_overrides_a_given_one_silently(run, in_berlin):
+    words, url = "daily at 9am Berlin time", "http://127.0.0.1:9/"
+    added = run("job", "add", "a", "-s", words, "--timezone", "Asia/Tokyo", "--url", url)
+    assert (added.exit_code, "Asia/Tokyo" in added.stderr) == (0, True)
+    assert run("job", "set", "a", f"schedule={words}", "timezone=UTC").exit_code == 2
+    assert run("job", "set", "a", "schedule=daily at 9am Tokyo time").exit_code == 0
+    assert "Asia/Tokyo" in run("run", "outstanding", "a", "--since", "00:00").stderr
+    assert "Asia/Tokyo" not in run("run", "outstanding", "a", "--since", "1d").stderr
+    document = {"name": "b", "schedule": words, "url": url}
+    for field, reason in (({"timezone": "UTC"}, "leave one"), ({"dialect": "quartz"}, "in words")):
+        result = run("apply", "-f", "-", stdin=json.dumps(document | field))
+        assert (result.exit_code, reason in result.output) == (1, True)
+    assert "02:30:00 CE" in run("job", "explain", "every day at 2:30").stdout
+
+
+def test_why_explains_the_run_of_a_day(run, in_berlin):
+    run("job", "add", "a", "-s", "30 12 * * *", "--url", "http://127.0.0.1:9/")
+    assert "12:30:00" in run("job", "why", "a", "tomorrow").stdout.splitlines()[0]
+
+
+def test_a_narrow_table_keeps_the_columns_that_matter(monkeypatch):
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    monkeypatch.setattr("shutil.get_terminal_size", lambda: os.terminal_size((80, 24)))
+    row = {"id": "exe_" + "0" * 20, "namespace": "default", "name": "n" * 40, "status": "failed"}
+    row |= {"at": "2027-01-04T12:00:00Z", "node": "a", "cause": "磁盘已满" * 20}
+    other = row | {"node": "b", "at": "2027-01-05T12:00:00Z"}
+    table = rows([row, other], [*row], optional=["node"])
+    assert table[0].split()[:3] == ["ID", "NAME", "AT"]
+    assert table[0].endswith("CAUSE")
+    assert max(len(line) + len(re.findall("[磁盘已满]", line)) for line in table) <= 80
+    assert "NAMESPACE default" in " ".join(table)
