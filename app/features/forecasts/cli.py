@@ -13,7 +13,7 @@ from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, fields, rows, show, table_of, write
 from app.cli.parameter_marks import names_job
 from app.cli.session import connected
-from app.cli.times import ANY_TIME, FUTURE_TIME, WINDOW_START, local_time, with_local_times
+from app.cli.times import FUTURE_TIME, WINDOW_START, local_time, with_local_times
 from engine.core.english import abridged_list
 
 if TYPE_CHECKING:
@@ -142,7 +142,9 @@ def batch(
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option(help="End of the period. Defaults to 12 hours after its start.", **ANY_TIME),
+        typer.Option(
+            help="End of the period. Defaults to 12 hours after its start.", **FUTURE_TIME
+        ),
     ] = None,
     by: Annotated[
         str | None,

@@ -49,6 +49,7 @@ def local(text):
         ("run list --since yesterday --until 06:00", ("01-03 00:00", "01-04 06:00")),
         ("run list --since 2d --until 1d", ("01-02 23:05", "01-03 23:05")),
         ("run timeline --since 23:30 --until 23:45", ("01-04 23:30", "01-04 23:45")),
+        ("insight batch --since Fri --until Sat", ("01-01 00:00", "01-02 00:00")),
         ("job pause a --from 02:00 --until 04:00", ("01-05 02:00", "01-05 04:00")),
         ("job pause a --from Mon~06:00 --until noon", ("01-11 06:00", "01-11 12:00")),
         ("job pause a --from Sat~22:00 --until 06:00", ("01-09 22:00", "01-10 06:00")),
