@@ -1,6 +1,6 @@
 """Machines that boot a real systemd, each in a container of its own.
 
-They borrow this machine's `/usr`, read-only, and share a private loopback network.
+They borrow this machine's `/usr`, which they cannot change, and share a private loopback network.
 """
 
 import os
@@ -11,6 +11,7 @@ import subprocess
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
+from engine.core.version import VERSION
 from tests.kit.cluster import PATIENCE_S, ROOT, wait_for
 from tests.kit.installation import uv
 from tests.kit.programs import require_program, require_root
@@ -31,9 +32,12 @@ CGROUP_TREES = [
 
 
 class Machine:
-    """A machine whose files are in `root`. `binds` has the folders that it shares with others."""
+    """A machine whose files are in `root`. `binds` has the folders that it shares with others.
 
-    def __init__(self, name, root, network_pid, binds):
+    With `usr_overlay`, the machine can write to `/usr`, and its changes are stored in that folder.
+    """
+
+    def __init__(self, name, root, network_pid, binds, usr_overlay=None):
         self.name, self.root = name, root
         self._id = secrets.token_hex(16)
         self._cgroups = [tree / f"chronos-test-{self._id}" for tree in CGROUP_TREES]
@@ -41,7 +45,8 @@ class Machine:
         self._options = [
             *(f"--directory={root}", f"--machine={self._id}", f"--hostname={name}"),
             *("--quiet", "--boot", "--register=no", "--keep-unit", "--console=read-only"),
-            *("--link-journal=no", "--resolv-conf=off", "--timezone=off", "--bind-ro=/usr"),
+            *("--link-journal=no", "--resolv-conf=off", "--timezone=off"),
+            f"--overlay=/usr:{usr_overlay}:/usr" if usr_overlay else "--bind-ro=/usr",
             f"--network-namespace-path=/proc/{network_pid}/ns/net",
             *(f"--bind={source}:{path}" for path, source in binds.items()),
         ]
@@ -156,6 +161,17 @@ def install_libraries(folder):
     uv("pip", "install", "--python", PYTHON, "--target", folder, "--no-deps", "-r", requirements)
 
 
+def prepare_installation(folder, source=ROOT):
+    """Build a checkout in `folder`. Return the folders that machines must share, and the wheel."""
+    binds = {LIBRARIES: folder / "libraries", WHEELS: folder / "wheels"}
+    for shared in binds.values():
+        shared.mkdir(parents=True)
+        shared.chmod(0o755)
+    install_libraries(binds[LIBRARIES])
+    uv("build", "--wheel", "--out-dir", binds[WHEELS], source)
+    return binds, next(binds[WHEELS].glob(f"*-{VERSION}-*.whl"))
+
+
 @contextmanager
 def machines(folder, binds):
     """Yield a function that boots a machine with a given name, and power all off afterwards."""
@@ -167,8 +183,8 @@ def machines(folder, binds):
     ):
         assert network.stdout.readline(), "the private network could not be created"
 
-        def boot(name):
-            machine = Machine(name, folder / name, network.pid, binds)
+        def boot(name, usr_overlay=None):
+            machine = Machine(name, folder / name, network.pid, binds, usr_overlay)
             stack.callback(machine.power_off)
             machine.boot()
             return machine
