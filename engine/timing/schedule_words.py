@@ -77,15 +77,19 @@ def read_schedule(
         return ScheduleReading({"schedule": text})
     from engine.timing.schedule_grammar.day_intervals import on_days_of  # slow to import
 
+    # A command shows how it has read the words, whereas a document may be applied unseen.
+    is_command = now_us is not None
     times_us = _SAMPLE_TIMES_US if now_us is None else (now_us,)
-    parsed, *others = (_parse_words(text, zone or "UTC", at_us) for at_us in times_us)
+    parsed, *others = (
+        _parse_words(text, zone or "UTC", at_us, guesses=is_command) for at_us in times_us
+    )
     for other in others:
         if other._replace(schedule=on_days_of(parsed.schedule, other.schedule)) != parsed:
             hint = "in a document, write dates with their year, such as 2027-01-08"
             raise InvalidDocument(
                 [Problem("schedule", "its meaning depends on today's date", hint)]
             )
-    if now_us is None and (conflict := zone_conflict(parsed.timezone, zone)):
+    if not is_command and (conflict := zone_conflict(parsed.timezone, zone)):
         raise InvalidDocument([conflict])
     fields = {
         "schedule": parsed.schedule if parsed.starts_at else on_days_of(current, parsed.schedule),
@@ -110,12 +114,12 @@ def dialect_conflict(dialect: object) -> Problem:
     return Problem("schedule", reason, "leave out the dialect, or write an expression")
 
 
-def _parse_words(text: str, zone: str, now_us: Instant) -> ParsedSchedule:
+def _parse_words(text: str, zone: str, now_us: Instant, *, guesses: bool) -> ParsedSchedule:
     from engine.timing.schedule_grammar.parsing import UnclearPhrase
     from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
 
     try:
-        parsed = parse_schedule_phrase(text, zone, now_us, prefers_24_hours=True)
+        parsed = parse_schedule_phrase(text, zone, now_us, prefers_24_hours=True, guesses=guesses)
     except UnclearPhrase as error:
         hint = f"add one of: {', '.join(error.choices)}" if error.choices else ""
         problem = Problem("schedule", error.question, hint)

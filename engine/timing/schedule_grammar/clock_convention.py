@@ -21,14 +21,15 @@ from engine.timing.schedule_grammar.terms import (
 _HOUR_AND_MINUTE: Final = re.compile(r"\d\d?:\d\d(?::\d\d)?")
 
 
-def with_24_hour_clock(terms: Sequence[Term]) -> list[Term]:
+def with_24_hour_clock(terms: Sequence[Term], *, guesses: bool = False) -> list[Term]:
     """Put each H:MM on the 24-hour clock, unless the phrase also uses the 12-hour clock.
 
     A time that is earlier than the one before it, as in "9:00 and 5:00", may be in the afternoon.
-    The grammar asks about it in a list, and infers it at the end of a daily period.
+    The grammar asks about it in a list, and infers it at the end of a daily period. With `guesses`,
+    it asks about no list.
     """
     if any(map(_uses_12_hour_clock, terms)):
-        return _without_doubtful_pm(terms)
+        return list(terms) if guesses else _without_doubtful_pm(terms)
     result, previous = list(terms), None
     for index, term in enumerate(terms):
         if not isinstance(term, Time | WindowStart | WindowEnd):
@@ -37,7 +38,7 @@ def with_24_hour_clock(terms: Sequence[Term]) -> list[Term]:
         clock = term.clock
         goes_back = previous is not None and _minutes(clock) < _minutes(previous)
         is_undecided = not (clock.half or clock.is_bare)
-        if is_undecided and goes_back and isinstance(term, Time):
+        if is_undecided and goes_back and isinstance(term, Time) and not guesses:
             result[index] = replace(term, clock=clock._replace(is_bare=True))
         elif is_undecided and not (goes_back and isinstance(term, WindowEnd)):
             result[index] = replace(term, clock=clock._replace(half="24"))

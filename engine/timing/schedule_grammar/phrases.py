@@ -58,11 +58,17 @@ _CONFIRMED: Final = re.compile(rf", *([^\s,]+) {CONFIRMATION}\b", re.IGNORECASE)
 
 
 def parse_schedule_phrase(
-    phrase: str, timezone: str, now: Instant, *, prefers_24_hours: bool = False
+    phrase: str,
+    timezone: str,
+    now: Instant,
+    *,
+    prefers_24_hours: bool = False,
+    guesses: bool = False,
 ) -> ParsedSchedule:
     """Parse an English phrase into a schedule, interpreted in the given time zone.
 
     With `prefers_24_hours`, a time such as 7:30 is on the 24-hour clock instead of being unclear.
+    With `guesses`, that also holds in a list such as "10:00 and 2:00".
 
     Raises:
         UnclearPhrase: the phrase is ambiguous or does not describe a schedule.
@@ -81,7 +87,7 @@ def parse_schedule_phrase(
     confirmed = {word.lower() for word in _CONFIRMED.findall(phrase)}
     terms = scan(_CONFIRMED.sub("", phrase))
     if prefers_24_hours:
-        terms = with_24_hour_clock(terms)
+        terms = with_24_hour_clock(terms, guesses=guesses)
     parsed = _parse_terms(terms, confirmed, local_now)
     if not _is_valid(parsed, timezone):
         raise UnclearPhrase(

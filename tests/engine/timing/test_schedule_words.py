@@ -65,3 +65,10 @@ def test_the_words_of_a_document_cannot_contradict_its_time_zone():
     assert read_schedule(words, "Europe/Berlin") == read_schedule(words)
     with pytest.raises(InvalidDocument, match=r"Europe/Berlin.*Asia/Tokyo"):
         read_schedule(words, "Asia/Tokyo")
+
+
+def test_a_command_reads_an_ambiguous_list_as_release_0_1_4_did():
+    def read(words):
+        return read_schedule(f"every day at {words}", "UTC", 0).fields["schedule"]
+
+    assert (read("10:00 and 2:00"), read("1:00 and 3pm")) == ("0 2,10 * * *", "0 13,15 * * *")
