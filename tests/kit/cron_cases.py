@@ -272,8 +272,6 @@ def expected_lines(cron: Literal["debian", "cronie"]) -> dict[str, dict | None]:
     if cron == "cronie":
         # cronie does not read /etc/environment for root's lines in a system crontab.
         lines["plain-root"]["variables"]["SITE"] = "berlin"
-        # Chronos accepts a leading "-" only in a system crontab.
-        lines["unlogged-root"] = None
         # A mail has the sender that Debian's cron gives it.
         for line in filter(None, lines.values()):
             author = line["variables"].get("MAILFROM", "root (Cron Daemon)")

@@ -56,6 +56,24 @@ async def test_a_line_keeps_its_job_through_edits_and_a_removal(machine):
     assert job.spec.tags["origin"] == "/etc/cron.d/store"
 
 
+async def test_lines_with_one_program_keep_their_own_jobs(machine):
+    def crontab(*commands):
+        return "".join(f"@daily php artisan {command}\n" for command in commands)
+
+    async def commands_after(*commands):
+        await machine.edit(ANN, crontab(*commands))
+        return {
+            name.removeprefix("ann-artisan-"): text.partition("artisan ")[2]
+            for name, text in machine.running().items()
+        }
+
+    machine.write(ANN, crontab("sync --all", "report --days 3"))
+    await machine.adopt()
+    assert await commands_after("report --days 4") == {"report": "report --days 4"}
+    assert await commands_after("sync --all") == {"sync": "sync --all"}
+    assert await commands_after("sync --all", "purge") == {"sync": "sync --all", "purge": "purge"}
+
+
 async def test_a_job_that_a_user_has_disabled_stays_disabled(machine):
     machine.write(ANN, "@daily sync a\n")
     await machine.adopt()

@@ -74,7 +74,8 @@ def _add_file(
 ) -> None:
     path = read_path(file.path)
     texts = lines_of(file.data, adoption.encoding)
-    lines = [*parse_lines(texts, has_users=not path.owner, is_cronie=machine.is_cronie)]
+    owner = path.owner
+    lines = [*parse_lines(texts, has_users=not owner, is_cronie=machine.is_cronie, owner=owner)]
     if lines and lines[-1].number == len(texts) and not file.data.endswith(b"\n"):
         result.problems.append(CrontabProblem(file.path, lines.pop().number, _UNTERMINATED))
     # A date such as 31 February is a common way to switch a line off.

@@ -134,18 +134,18 @@ class CrontabSync:
 
     def _paired_lines(self) -> list[tuple[SourceJob, Job | None]]:
         status, jobs = self._adoption.status, {job.id: job for job in self._own_jobs()}
-        active, inactive = dict[JobId, Document](), dict[JobId, Document]()
+        active, retired = dict[JobId, Document](), dict[JobId, Document]()
         for job in jobs.values():
             if not self._lines.is_unread(status.jobs.get(job.id, "")):
-                group = active if job.id in status.jobs or job.enabled else inactive
+                group = retired if job.id in status.removed else active
                 group[job.id] = job_document(job)
-        pairs = pair_lines(self._lines.items, self._adoption.host, active, inactive)
+        pairs = pair_lines(self._lines.items, self._adoption.host, active, retired)
         return [(item, jobs[job_id] if job_id else None) for item, job_id in pairs]
 
     async def _write_lines(self, pairs: list[tuple[SourceJob, Job | None]]) -> None:
         namespace, host = self._adoption.namespace, self._adoption.host
         names = JobNames(job.name for job in self._view.jobs() if job.namespace == namespace)
-        own_names = {job.name for _, job in pairs if job}
+        own_names = {job.name for job in self._own_jobs()}
         writes = []
         for item, job in pairs:
             assert item.document is not None

@@ -124,9 +124,11 @@ def lines_of(data: bytes, encoding: str) -> list[str]:
 
 
 def parse_lines(
-    lines: Sequence[str], *, has_users: bool, is_cronie: bool = False
+    lines: Sequence[str], *, has_users: bool, is_cronie: bool = False, owner: str = ""
 ) -> Iterator[Line]:
     """Yield the variables, entries and invalid lines of a crontab, in order."""
+    # With a leading "-", root keeps a line out of cronie's log.
+    may_skip_log = is_cronie and (has_users or owner == "root")
     comment = ""
     for number, text in enumerate(lines, 1):
         stripped = text.strip(" \t")
@@ -139,7 +141,12 @@ def parse_lines(
         try:
             _check_characters(text)
             line = _variable(number, text, is_cronie=is_cronie) or _entry(
-                number, text, comment.strip(), has_users=has_users, is_cronie=is_cronie
+                number,
+                text,
+                comment.strip(),
+                has_users=has_users,
+                is_cronie=is_cronie,
+                may_skip_log=may_skip_log,
             )
         except _LineError as error:
             reason, hint = error.args
@@ -188,10 +195,12 @@ def _variable(number: int, text: str, *, is_cronie: bool) -> Variable | None:
     )
 
 
-def _entry(number: int, text: str, comment: str, *, has_users: bool, is_cronie: bool) -> Entry:
+def _entry(
+    number: int, text: str, comment: str, *, has_users: bool, is_cronie: bool, may_skip_log: bool
+) -> Entry:
     line = text.lstrip(" \t")
-    if is_cronie and has_users:
-        line = line.removeprefix("-")  # which only keeps the line out of cronie's log
+    if may_skip_log:
+        line = line.removeprefix("-")
     if line.endswith("\r"):
         reason = "ends in a carriage return, which cron would pass to the command"
         raise _LineError(reason, "dos2unix")

@@ -178,10 +178,9 @@ def _parse(
         raise InvalidDocument(
             [Problem("the crontab" if file.name == STDIN else file.name, *_AMBIGUOUS)]
         )
-    lines = [*parse_lines(texts, has_users=kind == "system", is_cronie=options.crontab.cronie)]
-    reasons = [
-        *reasons_to_ignore(file, lines, len(texts), accounts, is_cronie=options.crontab.cronie)
-    ]
+    is_cronie = options.crontab.cronie
+    lines = [*parse_lines(texts, has_users=kind == "system", is_cronie=is_cronie, owner=owner)]
+    reasons = [*reasons_to_ignore(file, lines, len(texts), accounts, is_cronie=is_cronie)]
     differs = [f"may never have run: {reason}" for reason in reasons]
     if kind == "user" and path.owner not in ("", owner):
         differs.append(f"runs as {owner}, although its file is named after {path.owner}")
