@@ -27,11 +27,13 @@ class CrontabStatus(Record, frozen=True, kw_only=True):
     Attributes:
         jobs: the file of each job whose line exists.
         removed: since when each of the other jobs has had no line.
+        disabled: those of them that were disabled for that reason, and not by a user.
         changed_files: the crontabs that differ from their copy, if they are not followed.
     """
 
     jobs: dict[JobId, str] = field(default_factory=dict)
     removed: dict[JobId, Instant] = field(default_factory=dict)
+    disabled: tuple[JobId, ...] = ()
     problems: tuple[CrontabProblem, ...] = ()
     changed_files: tuple[str, ...] = ()
     is_cron_running: bool = False

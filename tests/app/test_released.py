@@ -61,6 +61,11 @@ INTENDED = {
 INTENDED_SINCE_ANY_RELEASE = {
     # The type describes a request, and a dependent may now omit its schedule. `Job` still has one.
     "chronos_client.types > JobDocument > schedule > present is gone",
+    # An expression is still in UTC. The empty default shows whether words may name another zone.
+    *(
+        f"chronosctl {command} > options > --timezone > default was 'UTC' and is ''"
+        for command in ("job explain", "job heartbeat", "heartbeat", "watch")
+    ),
 }
 
 

@@ -45,7 +45,7 @@ class AdoptedMachine:
         assert response.is_success, response.text
 
     async def report(self):
-        body = {"session": self.host, "crontabs": self.crontabs()}
+        body = {"crontabs": self.crontabs()}
         response = await self.client.post(f"/api/v1/adoptions/{self.host}/report", json=body)
         assert response.is_success, response.text
 

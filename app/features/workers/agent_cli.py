@@ -140,6 +140,7 @@ def worker(
         urls=node or joined.get("urls") or [url],
         discovers_nodes=discover_nodes or (bool(joined) and not node),
         api_key=joined.get("api_key") or key,
+        spare_key=key,
         slots=concurrency or places,
         limits_all=bool(concurrency) or _is_given(context, "places"),
         grace_s=grace_us / 1e6,

@@ -24,8 +24,9 @@ class Adoptions(Asking):
     def report_crontabs(
         self, host: str, document: types.CrontabReport, *, idempotency_key: str | None = None
     ) -> types.CrontabReportTaken:
-        """Report the crontabs of an adopted machine. Only the worker of that machine may do
-        this.
+        """Report the crontabs of an adopted machine. Only its worker's key may do this.
+
+        A worker reports before it registers, because that starts the `@reboot` lines.
         """
         result: types.CrontabReportTaken = self._asks(
             "POST", f"/api/v1/adoptions/{host}/report", document=document, key=idempotency_key

@@ -37,6 +37,8 @@ class AdoptedLine(TypedDict):
     line: int
     job: str
     action: Literal["new", "changed", "unchanged"]
+    changes: list[str]
+    """The fields in which an existing job differs from the line."""
 
 
 class AdoptedMachine(TypedDict):
@@ -2814,7 +2816,6 @@ class Credentials(TypedDict):
 class CrontabReport(TypedDict):
     """A worker's report of its machine's crontabs."""
 
-    session: str
     crontabs: dict[str, Any]
 
 

@@ -16,9 +16,7 @@ CASES = {
     ),
     "adopt_machine": Case("adoptions/absent?dry_run=true", {"crontabs": {}}, status=409),
     "release_machine": Case("adoptions/absent", status=404),
-    "report_crontabs": Case(
-        "adoptions/absent/report", {"session": "s", "crontabs": {}}, status=404
-    ),
+    "report_crontabs": Case("adoptions/absent/report", {"crontabs": {}}, status=404),
     "export_jobs": Case("exports/crontab"),
     "import_history": Case("history/import", {"label": "$new_name", "executions": [PAST_RUN]}),
 }

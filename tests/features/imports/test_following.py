@@ -78,7 +78,8 @@ async def test_a_job_that_a_user_has_disabled_stays_disabled(machine):
     machine.write(ANN, "@daily sync a\n")
     await machine.adopt()
     await machine.client.post("/api/v1/jobs/default/ann-sync/disable")
-    await machine.edit(ANN, "@daily sync b\n")
+    for text in ("@daily sync b\n", "", "@daily sync b\n"):
+        await machine.edit(ANN, text)
     await machine.adopt()
     assert (machine.running(), len(machine.view.jobs())) == ({}, 1)
 
@@ -121,6 +122,17 @@ async def test_a_line_that_cannot_run_raises_an_alarm_and_affects_no_other(machi
     assert reason in message
     await machine.edit(SHOP, "@daily root /srv/a\n")
     assert not machine.alarms()
+
+
+async def test_no_line_holds_up_the_removal_of_another(machine, monkeypatch):
+    machine.write(SHOP, "@daily root /srv/a\n")
+    await machine.adopt()
+    await machine.edit(ANN, 'A=${secret:-a}\n@daily echo "${secret:-none}"%${secret:+b}\n')
+    assert (sorted(machine.running()), machine.alarms()) == (["ann-echo", "shop"], [])
+    monkeypatch.setattr(sync, "secret_names_in", lambda _: 1 / 0)
+    await machine.edit(SHOP, "")
+    assert not machine.running()
+    assert "internal error (ZeroDivisionError)" in machine.alarms()[0][1]
 
 
 async def test_a_file_that_cron_ignores_stops_and_one_that_is_too_long_stays(machine):
@@ -200,15 +212,16 @@ async def test_only_the_worker_of_a_machine_reports_on_it(tmp_path):
         await machine.adopt()
         machine.write(SHOP, "@daily root /srv/a\n")
 
-        async def report(key, session):
-            body = {"session": session, "crontabs": machine.crontabs()}
-            return await client.post("/api/v1/adoptions/web1/report", json=body, headers=key)
-
-        for refused in (await report(other, "web1"), await report(own, "another")):
-            assert (refused.status_code, machine.running()) == (404, {})
+        body = {"crontabs": machine.crontabs()}
+        refused = await client.post("/api/v1/adoptions/web1/report", json=body, headers=other)
+        assert (refused.status_code, machine.running()) == (404, {})
         # Another key borrows the name while the worker is stopped.
         await client.delete("/api/v1/workers/web1?session=web1", headers=own)
         worker = {"session": "s", "labels": {"host": "web1"}, "version": VERSION, "machine": {}}
         assert (await client.put("/api/v1/workers/web1", json=worker, headers=other)).is_success
-        assert (await report(other, "s")).status_code == 404
+        refused = await client.post("/api/v1/adoptions/web1/report", json=body, headers=other)
+        assert refused.status_code == 404
         assert [code for code, _ in machine.alarms()] == ["crontabs_not_watched"]
+        client.headers.update(own)
+        await machine.report()
+        assert [*machine.running()] == ["shop"]

@@ -9,7 +9,7 @@ import pytest
 
 from app.features.imports.adoption.daemon import CronDaemon
 from app.features.notifications.collector import AlertCollector
-from app.features.workers.agent import crontabs, sendmail
+from app.features.workers.agent import crontabs, program, sendmail
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import ClusterClient
 from app.features.workers.agent.program import Settings, WorkerProgram
@@ -29,19 +29,24 @@ def machine(door, client, tmp_path, monkeypatch):
     machine = AdoptedMachine(tmp_path / "web1", door, client)
     machine.write("sendmail", f'#!/bin/sh\n{{ echo "$@"; cat; }} >> {machine.root}/mails\n', 0o755)
     monkeypatch.setattr(sendmail, "SENDMAIL", f"{machine.root}/sendmail")
+    monkeypatch.setattr(program, "CLAIM_WAIT_S", 0.05)
     monkeypatch.setattr(crontabs, "POLL_S", 0.02)
     monkeypatch.setattr(crontabs, "SETTLE_S", 0.01)
     return machine
 
 
 @asynccontextmanager
-async def following(machine):
-    await machine.register()
-    await machine.adopt()
+async def following(machine, boot_id="web1"):
+    if not machine.view.adoptions():
+        await machine.register()
+        await machine.adopt()
     link, clock = ClusterClient(["http://127.0.0.1"], None), machine.door.clock
     link._clients = {"http://127.0.0.1": httpx.AsyncClient(transport=machine.client._transport)}
-    described = Machine(users=("root", "*"), modes=("host",), boot_id="web1")
-    settings = Settings(name="web1", labels={"host": "web1"}, machine=described)
+    described = Machine(users=("root", "*"), modes=("host",), boot_id=boot_id)
+    record = machine.root / "adoption.json"
+    settings = Settings(
+        name="web1", labels={"host": "web1"}, machine=described, adoption_file=record
+    )
     journal, runner = Journal(machine.root / "worker"), CommandRunner(ALL)
     logs = LogStore(machine.root / "worker/logs", clock)
     stop = asyncio.Event()
@@ -62,24 +67,29 @@ async def until(condition):
         await asyncio.sleep(0.01)
 
 
+def begin(machine, name):
+    view, job = machine.view, machine.job(name)
+    fire_us = view._state.next_us[job.id]
+    claim = Fire(job.id, job.generation, fire_us, fire_us + 60 * SECOND_US)
+    machine.door.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
+    (run,) = view.open_executions(job.id)
+    return run
+
+
 async def fire(machine, name):
     """Run a job's next fire time, and return the finished run."""
-    door, view, job = machine.door, machine.view, machine.job(name)
-    fire_us = door.store.replica.view._state.next_us[job.id]
-    claim = Fire(job.id, job.generation, fire_us, fire_us + 60 * SECOND_US)
-    door.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
-    (run,) = view.open_executions(job.id)
+    door, view, run = machine.door, machine.view, begin(machine, name)
     await until(lambda: not view.execution(run.id))
     door.history.written_upto(door.store.index)
     return door.queries.execution(run.id)
 
 
-async def test_a_new_line_runs_and_is_mailed_unless_cron_runs_it(machine, monkeypatch):
-    monkeypatch.setattr("app.features.workers.agent.program.CLAIM_WAIT_S", 0.05)
+async def test_a_new_line_runs_and_is_mailed_unless_cron_runs_it(machine):
     ticks, mails = machine.root / "ticks", machine.root / "mails"
     line = f"test -d / && echo tick | tee -a {ticks}"
+    variables = "MAILTO=a@b.test,dba\nCONTENT_TYPE=text/html\n"
     async with following(machine):
-        machine.write("etc/cron.d/tick", f"MAILTO=a@b.test,dba\n* * * * * {USER} {line}\n")
+        machine.write("etc/cron.d/tick", f"{variables}* * * * * {USER} {line}\n")
         await until(machine.running)
         assert (await fire(machine, "tick"))["status"] == "success"
         assert (machine.root / "run/crond.reboot").exists()
@@ -94,8 +104,23 @@ async def test_a_new_line_runs_and_is_mailed_unless_cron_runs_it(machine, monkey
         await until(lambda: not machine.running())
     arguments, *header, _, body = mails.read_text().splitlines()
     assert (ticks.read_text(), body) == ("tick\n", "tick")
+    assert "Content-Type: text/html" in header
     assert arguments.endswith("-oem a@b.test dba")
     assert any(field.startswith("Subject: Cron <") and field.endswith(line) for field in header)
+
+
+async def test_edits_made_while_the_worker_was_stopped_apply_to_the_next_boot(machine):
+    old = f"@reboot {USER} old\n* * * * * {USER} touch {machine.root}/ran\n"
+    machine.write("etc/cron.d/site", old)
+    async with following(machine):
+        await until((machine.root / "adoption.json").exists)
+    waiting = begin(machine, "site-touch")
+    machine.write("etc/cron.d/site", "")
+    machine.write("etc/cron.d/new", f"@reboot {USER} new\n")
+    async with following(machine, boot_id="second"):
+        await until(lambda: not machine.view.execution(waiting.id) and machine.view.workers())
+    assert [*machine.view._state.next_us] == [machine.job("new").id]
+    assert not (machine.root / "ran").exists()
 
 
 async def test_a_silent_exit_is_noted_once_if_it_is_a_condition(machine):

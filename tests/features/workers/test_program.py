@@ -25,6 +25,7 @@ from engine.dispatch.commands.shim import GRACE_S
 from engine.logs.frames import Stream
 from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import join, pending_run
+from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.commands import ALL
 from tests.kit.door import Door, scratch_door
 from tests.kit.injection import InjectedError
@@ -132,6 +133,16 @@ async def test_each_run_executes_once_whichever_response_is_lost(
     assert sorted(executed) == sorted(runs)
     assert edge.loses == []
     assert door.store.view.workers() == [], "it said good-bye"
+
+
+async def test_the_spare_key_replaces_one_that_is_rejected(tmp_path: Path) -> None:
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, _):
+        url = "http://127.0.0.1"
+        link = ClusterClient([url], "rotated", spare_key=ADMIN)
+        link._clients[url]._transport = Edge(door.app)
+        with pytest.raises(NoNodeAvailable, match="stored key was rejected"):
+            await link.call("GET", "/api/v1/workers", None, dict)
+        assert (await link.call("GET", "/api/v1/workers", None, dict))["workers"] == []
 
 
 async def test_a_node_that_is_down_is_skipped(door: Door) -> None:

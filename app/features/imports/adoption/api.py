@@ -26,11 +26,12 @@ from app.features.imports.adoption.schemas import (
     MachineReleased,
 )
 from app.features.imports.adoption.sync import CrontabSync
-from app.features.imports.adoption.watching import can_watch, watching_worker
+from app.features.imports.adoption.watching import can_watch
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.ids import sub_request_id
+from engine.guard.caller import access_of
 from engine.model.adoption import Adoption, CrontabProblem, CrontabStatus
 from engine.state.messages.adoptions import AdoptMachine, NoteCrontabs, ReleaseMachine
 from engine.state.view import View
@@ -51,7 +52,6 @@ class _Adopt(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class _Report(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    session: str
     crontabs: MachineCrontabs
 
 
@@ -135,8 +135,14 @@ async def adopt_machine(
     return answer(
         {
             "lines": [
-                {"file": line.file, "line": line.number, "job": job, "action": action}
-                for line, job, action in result.lines
+                {
+                    "file": synced.line.file,
+                    "line": synced.line.number,
+                    "job": synced.job,
+                    "action": synced.action,
+                    "changes": [*synced.changes],
+                }
+                for synced in result.lines
             ],
             "problems": [*map(_problem_document, result.problems)],
         }
@@ -189,12 +195,15 @@ async def release_machine(request: Request, host: str, key: Key) -> Reply[Machin
 @needs("worker:run")
 @accepts(limits.BULK_BODY)
 async def report_crontabs(request: Request, host: str) -> Reply[CrontabReportTaken]:
-    """Report the crontabs of an adopted machine. Only the worker of that machine may do this."""
+    """Report the crontabs of an adopted machine. Only its worker's key may do this.
+
+    A worker reports before it registers, because that starts the `@reboot` lines.
+    """
     body, node, actor = await _read(request, _Report), node_of(request), actor_of(request)
     await node.gate.proposer.barrier()
     adoption = node.view.adoption(host)
-    worker = watching_worker(node.view, adoption) if adoption else None
-    if not (adoption and worker) or (worker.by, worker.session) != (actor, body.session):
+    namespaces = access_of(actor).where_unconditional("worker:run")
+    if not (adoption and adoption.worker_key == actor and adoption.namespace in namespaces):
         raise not_found("adopted machine", host, "a worker reports only on its own machine")
     sync = CrontabSync(node.gate, adoption, body.crontabs, node.clock.now_us())
     status = (await sync.run()).status

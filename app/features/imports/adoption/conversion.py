@@ -1,4 +1,4 @@
-"""Converts the crontabs that a machine has reported into the definitions of jobs. No I/O."""
+"""Converts the crontabs that a machine has reported into the definitions of jobs."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from hashlib import sha256
 from typing import Final
+
+import structlog
 
 from app.features.imports.adoption.machine import CrontabFile, MachineCrontabs
 from app.features.imports.adoption.names import line_names
@@ -26,6 +28,8 @@ from app.features.imports.importers.secrets import rename_secrets
 from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.model.adoption import Adoption, CrontabProblem
+
+log = structlog.get_logger(__name__)
 
 FILE_LINES_MAX: Final = 1_000
 _UNTERMINATED: Final = "does not end with a line break, so it may be incomplete; add one"
@@ -66,7 +70,15 @@ def convert_crontabs(machine: MachineCrontabs, adoption: Adoption) -> MachineLin
             _add_file(result, file, machine, adoption)
         except InvalidDocument as error:
             result.skip_file(file.path, error.problems[0].reason, is_unread=False)
+        except Exception as error:
+            result.skip_file(file.path, unexpected_error(error), is_unread=True)
     return result
+
+
+def unexpected_error(error: Exception) -> str:
+    """Log an error of Chronos, and describe it without its text, which may quote a secret."""
+    log.error("a crontab could not be applied", exc_info=error)
+    return f"caused an internal error ({type(error).__name__}); see the log of the nodes"
 
 
 def _add_file(

@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from functools import partial
+from http import HTTPStatus
 from itertools import groupby
-from typing import Any
+from typing import Any, Final
 
 from app.cli.output import columns_of, write
 from app.cli.session import print_notice, print_warning, refuse
 from app.client.api import ApiClient
+from app.client.errors import ApiError
 from app.features.imports.adoption.calls import (
     AdoptionOptions,
     adopt_machine,
@@ -29,6 +31,9 @@ from app.features.imports.adoption.switch import Step, SwitchFailed
 from app.features.imports.cron_environment import read_cron_environment
 from app.features.imports.importers.importer import SourceJob
 from engine.model.adoption import Adoption
+
+_DECISIVE_FIELDS: Final = ("schedule", "timezone", "command.run", "command.user", "command.env")
+"""The fields whose edits in Chronos a user would miss."""
 
 
 class Following:
@@ -49,13 +54,21 @@ class Following:
     def preview(self, client: ApiClient) -> None:
         """Print the job of each line, and exit unless all would run as under cron."""
         options, cron = self._options, read_cron_environment(self._options.root)
-        result = adopt_machine(client, options, self._crontabs, dry_run=True)
+        try:
+            result = adopt_machine(client, options, self._crontabs, dry_run=True)
+        except ApiError as error:
+            if error.status == HTTPStatus.NOT_FOUND:
+                refuse("this cluster cannot follow crontabs yet; upgrade its nodes and workers")
+            raise
         self._problems = result["problems"]
         self.jobs = {row["job"] for row in result["lines"]}
         self.new_jobs = {row["job"] for row in result["lines"] if row["action"] == "new"}
         self.lines = convert_crontabs(self._crontabs, _unsaved_adoption(options)).items
         for text in self._listing(result["lines"]):
             write(text)
+        for row in result["lines"]:
+            if replaced := [name for name in row["changes"] if name in _DECISIVE_FIELDS]:
+                print_warning(f"{row['job']} gets the {' and '.join(replaced)} of its line")
         lookups = find_programs(options.root, self.lines, cron)
         doubts = [
             f"{lookup.line.file}:{lookup.line.number}: {lookup.obstacle}"

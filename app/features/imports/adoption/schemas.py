@@ -65,6 +65,8 @@ class AdoptedLine(ResponseModel):
     line: int
     job: str
     action: Literal["new", "changed", "unchanged"]
+    changes: list[str]
+    """The fields in which an existing job differs from the line."""
 
 
 class AdoptionResult(ResponseModel):
@@ -77,7 +79,6 @@ class AdoptionResult(ResponseModel):
 class CrontabReport(ApiModel):
     """A worker's report of its machine's crontabs."""
 
-    session: str
     crontabs: dict[str, Any]
 
 

@@ -12,9 +12,15 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final, Literal, NamedTuple
 
-from app.features.imports.adoption.conversion import MachineLines, convert_crontabs, digests_of
+from app.features.imports.adoption.conversion import (
+    MachineLines,
+    convert_crontabs,
+    digests_of,
+    unexpected_error,
+)
 from app.features.imports.adoption.machine import MachineCrontabs
 from app.features.imports.adoption.pairing import pair_lines
+from app.features.imports.adoption.watching import watching_worker
 from app.features.imports.importers.crontab.origins import recorded_line
 from app.features.imports.importers.importer import SOURCE, SourceJob, SourceLine
 from app.features.imports.importers.job_names import JobNames
@@ -23,7 +29,7 @@ from app.writes.followed_jobs import LINE_FIELDS, LINE_OPTIONS, LINE_TAGS, line_
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.clock import DAY_US
-from engine.core.errors import InvalidDocument, NotReady, Problem
+from engine.core.errors import InvalidDocument, NotReady, OutcomeUnknown, Problem
 from engine.core.ids import Instant, JobId, new_request_id
 from engine.guard.access import Access, Grant
 from engine.guard.caller import Caller
@@ -34,6 +40,8 @@ from engine.model.jobs.job import Document, Job
 from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.model.kinds import KINDS
 from engine.model.resource import SECRET
+from engine.model.runs.execution import Trigger
+from engine.state.messages.executions import CancelExecution
 
 RETIRED_US: Final = 30 * DAY_US
 RETIRED_MAX: Final = 1_000
@@ -51,6 +59,8 @@ class SyncedLine(NamedTuple):
     line: SourceLine
     job: str
     action: Action
+    changes: tuple[str, ...]
+    """The names of the fields in which an existing job differed from the line."""
 
 
 @dataclass(slots=True)
@@ -84,12 +94,15 @@ class CrontabSync:
         self._adoption, self._machine, self._now = adoption, machine, now
         self._takes_over, self._dry_run = takes_over, dry_run
         namespace = NamespaceSet(frozenset({adoption.namespace}))
-        access = Access([Grant(("job:*", "secret:*", "command:run"), namespace)])
+        access = Access(
+            [Grant(("job:*", "secret:*", "command:run", "execution:cancel"), namespace)]
+        )
         self._actor = Caller(adoption.actor, access)
         self._turns = asyncio.Semaphore(CONCURRENT_WRITES)
         self._lines = MachineLines()
         self._files: dict[JobId, str] = {}
         self._synced: list[SyncedLine] = []
+        self._disabled = set(adoption.status.disabled)
 
     async def run(self) -> SyncResult:
         """Write the jobs, and return the status to record.
@@ -108,9 +121,11 @@ class CrontabSync:
             if self._lines.is_unread(path) and self._view.job(job_id):
                 self._files.setdefault(job_id, path)
         problems = sorted(self._lines.problems)
+        removed = await self._retire_jobs()
         status = CrontabStatus(
             jobs=dict(sorted(self._files.items())),
-            removed=await self._retire_jobs(),
+            removed=removed,
+            disabled=tuple(job_id for job_id in removed if job_id in self._disabled),
             problems=_first_of_each_file(problems),
             changed_files=() if self._adoption.follows else self._changed_files(),
             is_cron_running=self._machine.is_cron_running,
@@ -165,16 +180,20 @@ class CrontabSync:
             try:
                 self._check_allowed(line, document, job)
                 await self._save_secrets(document)
-                action = await self._update(job, document) if job else "new"
-                job = job or await self._create(document)
-            except (InvalidDocument, Refused) as error:
+                changes = await self._update(job, document) if job else ()
+                written = job or await self._create(document)
+            except (NotReady, OutcomeUnknown):  # the worker repeats its report
+                raise
+            except Exception as error:
                 self._lines.problems.append(CrontabProblem(line.file, line.number, _reason(error)))
                 return
-        self._files[job.id] = line.file
-        self._synced.append(SyncedLine(line, f"{job.namespace}/{job.name}", action))
+        self._files[written.id] = line.file
+        action: Action = "new" if job is None else "changed" if changes else "unchanged"
+        name = f"{written.namespace}/{written.name}"
+        self._synced.append(SyncedLine(line, name, action, changes))
 
     def _check_allowed(self, line: SourceLine, document: Document, job: Job | None) -> None:
-        worker = self._view.worker(self._adoption.worker)
+        worker = watching_worker(self._view, self._adoption)
         machine = worker.machine if worker else None
         if machine and (reason := machine.refusal(document["dispatch"]["command"])):
             raise InvalidDocument([Problem("", f"the worker {reason}")])
@@ -188,9 +207,11 @@ class CrontabSync:
 
     async def _save_secrets(self, document: Document) -> None:
         namespace, values = self._adoption.namespace, self._lines.secrets
+        # A shell's `${secret:-default}` looks like a reference, but is none.
+        names = values.keys() & secret_names_in(document["dispatch"]["command"].get("env", {}))
         secrets = [
             (KINDS[SECRET], {"name": name, "namespace": namespace, "value": values[name]})
-            for name in sorted({*secret_names_in(document)})
+            for name in sorted(names)
         ]
         if secrets:
             await self._gate.resources.apply(
@@ -212,13 +233,19 @@ class CrontabSync:
             raise
         return job
 
-    async def _update(self, job: Job, document: Document) -> Action:
-        """Give a job the fields of its line, and enable it if that line has returned."""
+    async def _update(self, job: Job, document: Document) -> tuple[str, ...]:
+        """Give a job the fields of its line, and return the names of those that changed.
+
+        A job that was disabled only because its line was gone is enabled again.
+        """
         status = self._adoption.status
         spec, _ = parse_job(document, job, defaults=self._gate.jobs.defaults)
-        is_returning = job.id in status.removed
-        if line_fields(spec) == line_fields(job.spec) and not is_returning:
-            return "unchanged"
+        old, new = line_fields(job.spec), line_fields(spec)
+        is_returning = job.id in status.disabled and not job.enabled
+        changes = tuple(name for name in new if new[name] != old[name])
+        changes += ("enabled",) if is_returning else ()
+        if not changes:
+            return ()
         updated = _with_line(job_document(job), document, is_taken_over=job.id not in status.jobs)
         await self._gate.jobs.update(
             job.id,
@@ -229,7 +256,7 @@ class CrontabSync:
             dry_run=self._dry_run,
             said=document,
         )
-        return "changed"
+        return changes
 
     async def _retire_jobs(self) -> dict[JobId, Instant]:
         """Disable the followed jobs that have lost their lines, and return all without a line."""
@@ -241,12 +268,20 @@ class CrontabSync:
             removed[job.id] = before.removed.get(job.id, self._now)
             has_just_lost_line = job.id not in before.removed and job.enabled
             if has_just_lost_line and self._adoption.follows and not self._dry_run:
-                await self._set_enabled(job.id, enabled=False)
+                await self._disable(job.id)
         return dict(sorted(removed.items()))
 
-    async def _set_enabled(self, job_id: JobId, *, enabled: bool) -> None:
-        jobs = self._gate.jobs
-        await jobs.set_enabled(job_id, enabled, actor=self._actor, request_id=new_request_id())
+    async def _disable(self, job_id: JobId) -> None:
+        """Disable a job, and cancel the fire times that were still waiting for its worker."""
+        await self._gate.jobs.set_enabled(
+            job_id, False, actor=self._actor, request_id=new_request_id()
+        )
+        self._disabled.add(job_id)
+        for run in self._view.open_executions(job_id):
+            if run.trigger is Trigger.SCHEDULE and not run.started_us:
+                cancellation = CancelExecution(id=run.id, reason="its line was removed")
+                with suppress(Refused):  # it has ended meanwhile
+                    await self._gate.proposer.propose(cancellation, self._actor, new_request_id())
 
     def _changed_files(self) -> tuple[str, ...]:
         old, new = self._adoption.digests, dict(digests_of(self._machine))
@@ -256,7 +291,7 @@ class CrontabSync:
     async def disable_new_jobs(self) -> None:
         """Undo what would keep running if the machine was given back to cron during the sync."""
         for job_id in self._files.keys() - self._adoption.status.jobs.keys():
-            await self._set_enabled(job_id, enabled=False)
+            await self._disable(job_id)
 
     async def delete_unused(self, status: CrontabStatus) -> None:
         """Delete the jobs that have been retired for long, and the secrets that no job has."""
@@ -290,8 +325,8 @@ def _with_line(job: Document, line: Document, *, is_taken_over: bool) -> Documen
     kept = {name: value for name, value in old.items() if name not in replaced}
     tags = {name: text for name, text in job["tags"].items() if name not in LINE_TAGS}
     if is_taken_over:  # an import mails through a channel, and may wait for its worker
-        job = {name: job[name] for name in job.keys() - {"mail_output", "webhook"}}
-        job["as_cron"] = True
+        job = {name: job[name] for name in job.keys() - {"webhook"}}
+        job |= {"as_cron": True, "mail_output": False}
         kept.pop("max_wait", None)
     else:
         new = {name: value for name, value in new.items() if name in replaced}
@@ -303,7 +338,9 @@ def _with_line(job: Document, line: Document, *, is_taken_over: bool) -> Documen
     }
 
 
-def _reason(error: InvalidDocument | Refused) -> str:
+def _reason(error: Exception) -> str:
+    if not isinstance(error, InvalidDocument | Refused):
+        return unexpected_error(error)
     if not error.problems:
         return str(error)
     problem = error.problems[0]

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+import msgspec
 import structlog
 
 from app.features.imports.adoption.daemon import CronDaemon, mark_boot_as_seen
@@ -14,6 +15,7 @@ from app.features.imports.adoption.machine import MachineCrontabs, fingerprint, 
 from app.features.workers.agent.link import ClusterClient, Denied, NoNodeAvailable
 from app.features.workers.exchange import AdoptedHost
 from engine.core.clock import SECOND_US, Clock
+from engine.core.files import write_atomically
 from engine.dispatch.commands import Order
 
 log = structlog.get_logger(__name__)
@@ -32,14 +34,31 @@ RETRY_S: Final = 1.0
 class CrontabWatcher:
     """Watches the crontabs and the cron of the worker's machine, while that is adopted.
 
-    Attributes:
-        adoption: the machine to report, according to the latest response to a claim.
+    Args:
+        record: stores the adoption, so that the next worker can report before it registers.
     """
 
-    def __init__(self, link: ClusterClient, clock: Clock, session: str):
-        self._link, self._clock, self._session = link, clock, session
+    def __init__(self, link: ClusterClient, clock: Clock, record: Path | None):
+        self._link, self._clock, self._record = link, clock, record
         self._daemons: dict[str, CronDaemon] = {}
-        self.adoption: AdoptedHost | None = None
+        self._reporting = asyncio.Lock()
+        self._reported: object = None
+        self._repeat_at_us = 0
+        self._adoption: AdoptedHost | None = None
+        with suppress(OSError, msgspec.DecodeError):
+            if record:
+                self._adoption = msgspec.json.decode(record.read_bytes(), type=AdoptedHost)
+
+    def follow(self, adoption: AdoptedHost | None) -> None:
+        """Watch the machine that the cluster names, if any."""
+        if adoption == self._adoption:
+            return
+        self._adoption = adoption
+        with suppress(OSError):  # the next worker then reports a little later
+            if self._record and adoption:
+                write_atomically(self._record, msgspec.json.encode(adoption))
+            elif self._record:
+                self._record.unlink()
 
     def _daemon(self, root: str) -> CronDaemon:
         return self._daemons.setdefault(root, CronDaemon(Path(root)))
@@ -55,27 +74,33 @@ class CrontabWatcher:
 
     async def run(self) -> None:
         """Report each change, until cancelled."""
-        reported: object = None
-        repeat_at_us = 0
         while True:
             await asyncio.sleep(POLL_S)
-            if (adoption := self.adoption) is None:
-                continue
+            try:
+                await self.report_changes()
+            except NoNodeAvailable as error:
+                log.warning("crontabs could not be reported, will retry", reason=str(error))
+                await asyncio.sleep(RETRY_S)
+
+    async def report_changes(self) -> None:
+        """Report the crontabs, unless the cluster has them or they are being written.
+
+        Raises:
+            NoNodeAvailable: the report must be repeated.
+        """
+        async with self._reporting:
+            if (adoption := self._adoption) is None:
+                return
             state = self._state(adoption)
-            if state == reported and self._clock.monotonic_us() < repeat_at_us:
-                continue
+            if state == self._reported and self._clock.monotonic_us() < self._repeat_at_us:
+                return
             crontabs = await asyncio.to_thread(read_crontabs, Path(adoption.root))
             await asyncio.sleep(SETTLE_S)
             if self._state(adoption) != state:
-                continue
-            try:
-                has_problems = await self._report(adoption, crontabs)
-            except (NoNodeAvailable, Denied) as error:
-                log.warning("crontabs could not be reported, will retry", reason=str(error))
-                await asyncio.sleep(RETRY_S)
-                continue
+                return
+            has_problems = await self._report(adoption, crontabs)
             interval_us = REPEAT_WITH_PROBLEMS_US if has_problems else REPEAT_US
-            reported, repeat_at_us = state, self._clock.monotonic_us() + interval_us
+            self._reported, self._repeat_at_us = state, self._clock.monotonic_us() + interval_us
 
     def _state(self, adoption: AdoptedHost) -> object:
         daemon = self._daemon(adoption.root)
@@ -84,6 +109,11 @@ class CrontabWatcher:
     async def _report(self, adoption: AdoptedHost, crontabs: MachineCrontabs) -> bool:
         """Send the crontabs, and return whether some of their lines cannot run."""
         path = f"/api/v1/adoptions/{adoption.host}/report"
-        report = {"session": self._session, "crontabs": crontabs}
-        response = await self._link.call("POST", path, report, dict, patience_s=SYNC_S)
+        try:
+            response = await self._link.call(
+                "POST", path, {"crontabs": crontabs}, dict, patience_s=SYNC_S
+            )
+        except Denied as error:  # as when the machine was just given back to cron
+            log.warning("the cluster rejected the crontabs", reason=str(error))
+            return True
         return bool(response["problems"])

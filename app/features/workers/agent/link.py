@@ -54,6 +54,7 @@ class ClusterClient:
         api_key: the worker's API key, if the cluster requires one.
         members_file: stores the URLs that the cluster reports. Without it, only `urls` are used.
         ca_file: additional certificates to trust, if the file exists.
+        spare_key: replaces `api_key` once the cluster no longer accepts that.
     """
 
     def __init__(
@@ -62,7 +63,9 @@ class ClusterClient:
         api_key: str | None,
         members_file: Path | None = None,
         ca_file: Path | None = None,
+        spare_key: str | None = None,
     ):
+        self._spare_key = spare_key
         self._ca_file = ca_file
         self._headers = {"Content-Type": "application/json"}
         if api_key:
@@ -127,6 +130,7 @@ class ClusterClient:
         timeout = nodes.timeout(TIMEOUT_S + patience_s)
         denials: list[Denied] = []
         untried = set(nodes.urls)
+        sent_with = self._headers.get("Authorization")
 
         async def send(node: str) -> T:
             untried.discard(node)
@@ -163,8 +167,18 @@ class ClusterClient:
                 if denied.code in STATE_CODES:
                     raise denied from None
             if len(denials) * 2 > len(self._members or nodes.urls):
+                if denials[0].code == "UNAUTHENTICATED" and self._uses_spare_key_since(sent_with):
+                    raise NoNodeAvailable("the stored key was rejected; trying another") from None
                 raise denials[0] from None
             raise NoNodeAvailable(error.reason) from None
+
+    def _uses_spare_key_since(self, rejected: str | None) -> bool:
+        """Switch to the spare key, and return whether that differs from the rejected header."""
+        if self._spare_key:
+            self._headers["Authorization"] = f"Bearer {self._spare_key}"
+            for client in self._clients.values():
+                client.headers.update(self._headers)
+        return self._headers.get("Authorization") != rejected
 
     async def download(self, path: str, target: Path) -> None:
         """Write the body of a GET response to a file, from the first node that can send it.

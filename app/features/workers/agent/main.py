@@ -70,6 +70,7 @@ class WorkerOptions:
     config: Config
     discovers_nodes: bool = False
     limits_all: bool = False
+    spare_key: str | None = None
 
 
 def serve(options: WorkerOptions) -> int:
@@ -110,11 +111,16 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         machine=structs.replace(
             machine, limits_all=options.limits_all, started_us=clock.monotonic_us()
         ),
+        adoption_file=options.data_dir / "adoption.json",
         on_registered=remember_boot,
     )
     members_file = options.data_dir / "nodes.txt" if options.discovers_nodes else None
     link = ClusterClient(
-        options.urls, options.api_key, members_file, options.data_dir / CA_CERTIFICATE
+        options.urls,
+        options.api_key,
+        members_file,
+        options.data_dir / CA_CERTIFICATE,
+        options.spare_key,
     )
     transfers = WorkerTransfers(options.name, link, options.data_dir, clock)
     transfers.delete_abandoned(journal.pending)

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import structlog
@@ -77,6 +78,9 @@ PUBLISHING_FILES_S: Final = 60.0
 """How long a node may take to copy and profile the files of one result."""
 LAST_REQUEST_S: Final = 2.0
 """How long a request may delay a stop, and with it the next worker."""
+CATCH_UP_S: Final = 5.0
+CATCH_UP_TRIES: Final = 5
+"""How long, and how often in a row, a report of crontabs may delay a claim after an absence."""
 BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
 
 
@@ -115,6 +119,7 @@ class Settings:
     grace_s: float = 30.0
     leaves_at_once: bool = False
     machine: Machine | UnsetType = UNSET
+    adoption_file: Path | None = None
     on_registered: Callable[[], object] = lambda: None
 
     @property
@@ -169,6 +174,8 @@ class WorkerProgram:
         self._freed = asyncio.Event()
         self._ended = asyncio.Event()
         self._adopted = asyncio.Event()
+        if settings.adoption_file and settings.adoption_file.exists():
+            self._adopted.set()
 
     def take_over(self, commands: Iterable[LeftCommand]) -> None:
         """Continue with the commands of the previous worker. Call this before `serve`."""
@@ -308,11 +315,18 @@ class WorkerProgram:
     def _crontabs(self) -> CrontabWatcher:
         from app.features.workers.agent.crontabs import CrontabWatcher  # few machines need it
 
-        return CrontabWatcher(self._link, self._clock, self._session)
+        return CrontabWatcher(self._link, self._clock, self._settings.adoption_file)
 
     async def _watch_forever(self) -> None:
         await self._adopted.wait()
         await self._crontabs.run()
+
+    async def _catch_up_on_crontabs(self) -> None:
+        """Report the edits made during an absence, so that no line runs in its former version."""
+        if self._adopted.is_set():
+            with suppress(TimeoutError):
+                async with asyncio.timeout(CATCH_UP_S):
+                    await self._crontabs.report_changes()
 
     def _is_running(self, log_id: LogId) -> bool:
         return HeldAttempt(*log_id) in self._running
@@ -323,6 +337,11 @@ class WorkerProgram:
         failures = 0
         while True:
             try:
+                was_away = failures or not self._is_registered
+                # If only the reports of crontabs fail, the other jobs must still run.
+                has_tried_enough = failures and failures % CATCH_UP_TRIES == 0
+                if was_away and not has_tried_enough:
+                    await self._catch_up_on_crontabs()
                 if not self._is_registered:
                     await self._register()
                     self._is_registered = True
@@ -427,7 +446,7 @@ class WorkerProgram:
         self._set_leases(ordered if wait_s else request.holds, handed, sent_s)
         self._link.learn_members(handed.nodes)
         if handed.adoption or self._adopted.is_set():
-            self._crontabs.adoption = handed.adoption
+            self._crontabs.follow(handed.adoption)
             self._adopted.set()
         return handed
 

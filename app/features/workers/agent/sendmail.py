@@ -64,13 +64,15 @@ def _header(order: Order, command: Command, account: Account) -> bytes:
     """Return the header. Its subject is that of cron, so that users' filters keep working."""
     sender = command.env.get("MAILFROM", "")
     line = " ".join(order.written_command.splitlines())[:900]
+    content_type = command.env.get("CONTENT_TYPE") or "text/plain; charset=UTF-8"
+    encoding = command.env.get("CONTENT_TRANSFER_ENCODING") or "8bit"
     fields = {
         "From": sender if re.fullmatch(RECIPIENT_LIST, sender) else "root (Cron Daemon)",
         "To": command.sendmail,
         "Subject": f"Cron <{account.name}@{socket.gethostname()}> {line}",
         "MIME-Version": "1.0",
-        "Content-Type": "text/plain; charset=UTF-8",
-        "Content-Transfer-Encoding": "8bit",
+        "Content-Type": " ".join(content_type.split()),
+        "Content-Transfer-Encoding": " ".join(encoding.split()),
         "Auto-Submitted": "auto-generated",
         "X-Chronos-Run": order.execution_id,
     }
