@@ -22,7 +22,7 @@
     settings: {dispatcher: {commands: {modes: [host]}}}
     replace:
       crontab -l: echo '0 3 * * * echo hello'
-      default/NAME: default/$(last 'echo[a-z0-9-]*')
+      default/NAME: default/$(last 'echo-[a-z0-9-]*')
     prints: [success]
   docs/tutorial/first-job.md: *first-job
 
