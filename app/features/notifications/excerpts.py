@@ -74,7 +74,7 @@ def _may_be_truncated(attempt: Mapping[str, Any], response: str) -> bool:
 
 def _first_lines(response: str) -> str:
     """Return the start of a response, marked as truncated and sized to fit `output_tail`."""
-    lines = "\n".join(printable(response).split("\n")[:LINES_MAX])
+    lines = "\n".join(visible_lines(response).split("\n")[:LINES_MAX])
     head = lines.encode(errors="replace")[: BYTES_MAX - len(TRUNCATED.encode())]
     return head.decode(errors="ignore").rstrip() + TRUNCATED
 
@@ -88,9 +88,19 @@ def printable(text: str) -> str:
     return _UNPRINTABLE.sub("", re.sub(r"\r\n?", "\n", text))
 
 
+def visible_lines(output: str) -> str:
+    r"""Return what a terminal shows of a program's output: the last frame of each line.
+
+    >>> visible_lines("10%\r50%\r\x1b[0m\r\ndisk full")
+    '50%\ndisk full'
+    """
+    lines = ([*filter(None, map(printable, line.split("\r")))] for line in output.split("\n"))
+    return "\n".join(frames[-1] if frames else "" for frames in lines)
+
+
 def output_tail(output: str) -> str:
     """Return the last lines of a run's output, with an ellipsis if there was more."""
-    text = printable(output).rstrip()
+    text = visible_lines(output).rstrip()
     lines = "\n".join(text.split("\n")[-LINES_MAX:])
     tail = lines.encode(errors="replace")[-BYTES_MAX:].decode(errors="ignore")
     return tail if len(tail) == len(text) else f"…\n{tail}"

@@ -52,10 +52,10 @@ def _escape_inline(text: str) -> str:
     return _INLINE_MARKUP.sub(r"\\\g<0>", break_mentions_and_links(text))
 
 
-def code_block(text: str, length_max: int) -> str:
-    """Return the end of a text as a Markdown code block that the text cannot close."""
+def code_block(text: str) -> str:
+    """Return a text as a Markdown code block that the text cannot close."""
     fence = "```"
-    text = text.replace("``", f"`{_BREAK}`{_BREAK}")[-(length_max - 2 * len(fence) - 2) :]
+    text = text.replace("``", f"`{_BREAK}`{_BREAK}")
     return f"{fence}\n{text}\n{fence}"
 
 

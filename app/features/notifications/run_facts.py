@@ -16,10 +16,10 @@ from app.features.notifications.excerpts import (
     HISTORY_WAIT_S,
     one_line,
     output_tail,
-    printable,
     recorded_output,
     shown_command,
     shown_url,
+    visible_lines,
 )
 from app.node.services import Services
 from engine.core.ids import ExecutionId
@@ -113,7 +113,7 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         step=part.node if part else "",
         entry=part.item if part and part.item >= 0 else None,
         output=output_tail(recorded_output(run["attempts_detail"])),
-        excerpt=printable(recorded_output(run["attempts_detail"])),
+        excerpt=visible_lines(recorded_output(run["attempts_detail"])),
         new_lines=output_tail("\n".join(line["text"] for line in new_lines)),
         changes=changes,
         unchanged=unchanged,

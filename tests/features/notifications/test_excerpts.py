@@ -68,3 +68,8 @@ def test_a_credential_in_a_command_is_hidden(command):
 )
 def test_an_ordinary_command_is_shown(command):
     assert shown_command(command) == command
+
+
+def test_a_progress_bar_is_one_line():
+    bar = "".join(f"\r{percent}%" for percent in range(60))
+    assert output_tail(f"start\r\n{bar}\ndisk full\n") == "start\n59%\ndisk full"

@@ -69,7 +69,8 @@ def body_for(service, query=""):
 
 def check_slack():
     body = body_for("slack")
-    shown = assert_plain_markdown(body["text"])  # as Mattermost and Rocket.Chat read it
+    shown = assert_plain_markdown(body["text"], ["fence"])  # as Mattermost and Rocket.Chat read it
+    assert not MENTION_OR_URL.search(body["text"])
     assert shown.split() == f"{TITLE} {COMMENT} The run: {LINK}".split()
     assert "<" not in body["text"]
     header, rich_text = body["blocks"]

@@ -16,8 +16,13 @@ from typing import Any, Final
 
 import msgspec
 
+from app.features.notifications.fitting import brief, fitted
 from app.features.notifications.http_delivery import error_for_status
-from app.features.notifications.markup import break_mentions_and_links, escape_markdown
+from app.features.notifications.markup import (
+    break_mentions_and_links,
+    escape_markdown,
+    utf16_length,
+)
 from app.features.notifications.on_call_services import on_call_service
 from app.features.notifications.sending import (
     CHANNEL_BACKENDS,
@@ -36,6 +41,17 @@ from engine.model.incident import NotificationReason
 TIMEOUT_S: Final = 180.0
 MARKDOWN_SCHEMES: Final = frozenset({"discord", "guilded", "mmost", "mmosts", "revolt", "zulip"})
 """Services that render Markdown although Apprise passes plain text to them unescaped."""
+SMS_LENGTH: Final = 160
+LONG_SMS_SCHEMES: Final = frozenset(
+    {
+        *("cm", "eight00com", "exotel", "kaleyra", "klr", "mobilemessage", "mobilemsg", "octopush"),
+        *("smpp", "smpps", "smseagle", "smseagles", "smstunnel", "sparetext", "sparetexts"),
+        *("telesign", "teltonika", "teltonikas", "textbee"),
+    }
+)
+"""SMS gateways whose plugins allow more than the length of one SMS."""
+TITLE_MARKUP: Final = {"html": "<b></b><br />\r\n", "markdown": "# \r\n", "text": "\r\n"}
+"""What Apprise adds to a title that it puts into the body, by the format of the body."""
 ALERT_APIS: Final = {
     ("opsgenie", "us"): "https://api.opsgenie.com/v2/alerts",
     ("opsgenie", "eu"): "https://api.eu.opsgenie.com/v2/alerts",
@@ -51,11 +67,9 @@ class _AppriseRequest(msgspec.Struct):
     """The message that the Apprise process reads from its standard input."""
 
     address: str
-    title: str
-    body: str
+    note: NotificationContent
     kind: str
     route: Route
-    files: tuple[Attachment, ...] = ()
 
 
 class _AppriseFailure(msgspec.Struct):
@@ -100,8 +114,8 @@ def send(address: str, note: NotificationContent) -> None:
 def _request(
     address: str, kind: str, note: NotificationContent, files: tuple[Attachment, ...]
 ) -> _AppriseRequest:
-    message = escaped_message(address, note)
-    return _AppriseRequest(address, message["title"], message["body"], kind, current_route(), files)
+    note = note._replace(document={"event": note.document.get("event")}, html="", attachments=files)
+    return _AppriseRequest(address, note, kind, current_route())
 
 
 @lru_cache(256)
@@ -172,6 +186,41 @@ def escaped_message(address: str, note: NotificationContent) -> dict[str, str]:
     return {"title": title, "body": escape(note.text, note.links)}
 
 
+def _fits(plugin: Any, message: dict[str, str]) -> bool:
+    """Return whether a message is within a plugin's limits, once Apprise has converted it."""
+    from apprise import NotifyBase, NotifyFormat
+    from apprise.conversion import convert_between
+
+    convert: Any = convert_between  # it has no annotations
+    body_format = plugin.resolve_format(NotifyFormat.TEXT)
+    has_title_field = plugin.title_maxlen > 0
+    if has_title_field and utf16_length(message["title"]) > plugin.title_maxlen:
+        return False
+    if plugin.body_maxlen == NotifyBase.body_maxlen:  # the plugin knows of no limit
+        return True
+    body = convert(NotifyFormat.TEXT, body_format, message["body"])
+    if not has_title_field or plugin.overflow_amalgamate_title:
+        title = convert(NotifyFormat.TEXT, body_format, message["title"])
+        body = title + TITLE_MARKUP[body_format] + body
+    lengths = map(utf16_length, (body, plugin.dialect_convert(body, body_format)))
+    return bool(max(lengths) <= plugin.body_maxlen)
+
+
+def _fitted_message(plugin: Any, address: str, note: NotificationContent) -> dict[str, str]:
+    """Return the title and body for a plugin, which is set to split a text that must stay whole."""
+    from apprise import OverflowMode
+
+    scheme = address.strip().partition(":")[0].lower()
+    is_sms = plugin.body_maxlen <= SMS_LENGTH or scheme in LONG_SMS_SCHEMES
+    is_written_by_user = note.document["event"] == "notification"
+    if is_sms and is_written_by_user and plugin.overflow_mode == OverflowMode.UPSTREAM:
+        plugin.overflow_mode = OverflowMode.SPLIT
+    if plugin.overflow_mode != OverflowMode.SPLIT:
+        note = brief(note) if is_sms and not is_written_by_user else note
+        note = fitted(note, lambda note: _fits(plugin, escaped_message(address, note)))
+    return escaped_message(address, note)
+
+
 def _print_attachment_support(scheme: str) -> None:
     from apprise.plugins import N_MGR
 
@@ -204,14 +253,15 @@ def _notify(order: _AppriseRequest) -> str:
     if not service.add(order.address):
         return _UNKNOWN_ADDRESS
     plugin: Any = service[0]
+    message = _fitted_message(plugin, order.address, order.note)
     if order.kind == "success" and plugin.secure_protocol in ("opsgenie", "jira") and plugin.alias:
-        return _close_by_alias(plugin, order.body)
+        return _close_by_alias(plugin, message["body"])
     errors = ["the service did not accept the message"]
     attachment: Any = AttachMemory  # it has no annotations
-    files = [attachment(file.data, file.name, file.media_type) for file in order.files]
+    files = [attachment(file.data, file.name, file.media_type) for file in order.note.attachments]
     is_sent = service.notify(
-        title=order.title,
-        body=order.body,
+        title=message["title"],
+        body=message["body"],
         body_format=apprise.NotifyFormat.TEXT,  # escaped for services that expect HTML
         notify_type=order.kind,
         attach=files or None,
@@ -228,7 +278,7 @@ def _close_by_alias(plugin: Any, note: str) -> str:
     response = requests.post(
         f"{ALERT_APIS[plugin.secure_protocol, plugin.region_name]}/{plugin.alias}/close",
         params={"identifierType": "alias"},
-        json={"source": "Chronos", "note": note[: plugin.body_maxlen]},
+        json={"source": "Chronos", "note": note},
         headers={"Authorization": f"GenieKey {plugin.apikey}"},
         timeout=plugin.request_timeout,
         verify=plugin.verify_certificate,

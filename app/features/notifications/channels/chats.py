@@ -7,7 +7,6 @@ Slack's format.
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Callable
 from typing import Final, TypeAlias
 from urllib.parse import parse_qsl, urlsplit
@@ -15,17 +14,16 @@ from urllib.parse import parse_qsl, urlsplit
 import orjson
 
 from app.features.notifications import markup
+from app.features.notifications.fitting import fitted
 from app.features.notifications.http_delivery import post
 from app.features.notifications.sending import CHANNEL_BACKENDS, ChannelBackend, NotificationContent
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Document
 
-TEXT_MAX: Final = 1_900
-"""Maximum message length. Discord accepts 2,000 characters, and the other services more."""
-OUTPUT_MIN: Final = 400
-"""The part of `TEXT_MAX` that is reserved for a run's output."""
-HEADING_MAX: Final = 150
-"""Slack's maximum length of a header block."""
+DISCORD_TEXT_MAX: Final = 2_000
+SLACK_HEADING_MAX: Final = 150
+SLACK_TEXT_MAX: Final = 4_000
+"""Also the limit of older Mattermost servers. Rocket.Chat accepts 5,000 characters."""
 TELEGRAM_TEXT_MAX: Final = 4_096
 NTFY_MESSAGE_BYTES_MAX: Final = 4_095
 """ntfy turns a longer message into an attachment, or rejects it if attachments are off."""
@@ -50,23 +48,11 @@ PayloadBuilder: TypeAlias = Callable[[str, NotificationContent], tuple[str, Docu
 """A function from an address and a notification to the URL and JSON body to post."""
 
 
-def _shortened(
-    note: NotificationContent, fits: Callable[[NotificationContent], bool]
-) -> NotificationContent:
-    """Cut the end of a notification's summary until it fits a service's limit."""
-    if fits(note):
-        return note
-    summary = note.summary
-
-    def cut(length: int) -> NotificationContent:
-        return note._replace(text=f"{summary[:length]}…{note.text[len(summary) :]}")
-
-    too_long = bisect_left(range(len(summary)), True, key=lambda length: not fits(cut(length)))
-    return cut(max(too_long - 1, 0))
-
-
 def _slack(url: str, note: NotificationContent) -> tuple[str, Document]:
-    note = _shortened(note, lambda shorter: len(shorter.summary) <= TEXT_MAX)
+    def fits(note: NotificationContent) -> bool:
+        return len(note.title) <= SLACK_HEADING_MAX and len(_slack_text(note)) <= SLACK_TEXT_MAX
+
+    note = fitted(note, fits)
     sections = [
         {"type": kind, "elements": elements}
         for kind, elements in (
@@ -75,7 +61,7 @@ def _slack(url: str, note: NotificationContent) -> tuple[str, Document]:
         )
         if elements
     ]
-    heading = {"type": "plain_text", "text": note.title[:HEADING_MAX]}
+    heading = {"type": "plain_text", "text": note.title}
     blocks: list[Document] = [{"type": "header", "text": heading}]
     if sections:
         blocks.append({"type": "rich_text", "elements": sections})
@@ -83,18 +69,24 @@ def _slack(url: str, note: NotificationContent) -> tuple[str, Document]:
         label = {"type": "plain_text", "text": "Acknowledge"}
         button = {"type": "button", "action_id": "0", "text": label, "value": note.command}
         blocks.append({"type": "actions", "elements": [button]})
+    return url, {"text": _slack_text(note), "blocks": blocks}
+
+
+def _slack_text(note: NotificationContent) -> str:
     text = markup.slack_fallback(f"{note.title}\n{note.summary}", note.links)
-    return url, {"text": text, "blocks": blocks}
+    output = markup.break_mentions_and_links(note.output)
+    return f"{text}\n{markup.code_block(output)}" if output else text
+
+
+def _discord_text(note: NotificationContent) -> str:
+    title = markup.escape_markdown(" ".join(note.title.split()))
+    text = f"**{title}**\n{markup.escape_markdown(note.summary, note.links)}"
+    return f"{text}\n{markup.code_block(note.output)}" if note.output else text
 
 
 def _discord(url: str, note: NotificationContent) -> tuple[str, Document]:
-    room = TEXT_MAX - 2 * len(note.title) - 5  # the ellipsis shows that a command is incomplete
-    note = _shortened(note, lambda cut: len(markup.escape_markdown(cut.summary, cut.links)) <= room)
-    title = markup.escape_markdown(" ".join(note.title.split()))
-    text = f"**{title}**\n{markup.escape_markdown(note.summary, note.links)}"[:TEXT_MAX]
-    if note.output:
-        text = text[: TEXT_MAX - OUTPUT_MIN]
-        text += "\n" + markup.code_block(note.output, TEXT_MAX - len(text))
+    note = fitted(note, lambda note: markup.utf16_length(_discord_text(note)) <= DISCORD_TEXT_MAX)
+    text = _discord_text(note)
     parts = urlsplit(url)
     if "wait" not in dict(parse_qsl(parts.query)):  # or Discord reports no error for a lost message
         url = parts._replace(query=f"{parts.query}&wait=true".lstrip("&")).geturl()
@@ -108,8 +100,9 @@ def _telegram(url: str, note: NotificationContent) -> tuple[str, Document]:
     """
     endpoint, _, query = url.partition("?")
     is_silent = note.news is NotificationReason.RESOLVED
-    room = TELEGRAM_TEXT_MAX - markup.utf16_length(note.title) - 1
-    note = _shortened(note, lambda shorter: markup.utf16_length(shorter.text) <= room)
+    note = fitted(
+        note, lambda note: markup.utf16_length(f"{note.title}\n{note.text}") <= TELEGRAM_TEXT_MAX
+    )
     text = f"{note.title}\n{note.text}"
     options = {name: value for name, value in parse_qsl(query) if name != "parse_mode"}
     entities = markup.telegram_entities(text, note.links)
@@ -125,24 +118,27 @@ def _ntfy(url: str, note: NotificationContent) -> tuple[str, Document]:
     """Build an ntfy request, which goes to the server's root with the address's query string."""
     parts = urlsplit(url)
     root, _, topic = parts.path.rstrip("/").rpartition("/")
-    body: Document = {"topic": topic, "title": note.title}
+    body: Document = {"topic": topic}
     if NTFY_PRIORITY_NAMES.isdisjoint(dict(parse_qsl(parts.query))):
         body["priority"] = 3 if note.news is NotificationReason.RESOLVED else 4
     if note.link:
         body["click"] = note.link
-    note = _shortened(
-        note,
-        lambda shorter: (
-            len(shorter.text.encode()) <= NTFY_MESSAGE_BYTES_MAX
-            and len(orjson.dumps(body | {"message": shorter.text})) <= NTFY_BODY_BYTES_MAX
-        ),
-    )
-    return parts._replace(path=f"{root}/").geturl(), body | {"message": note.text}
+
+    def message(note: NotificationContent) -> Document:
+        return body | {"title": note.title, "message": note.text}
+
+    def fits(note: NotificationContent) -> bool:
+        return (
+            len(note.text.encode()) <= NTFY_MESSAGE_BYTES_MAX
+            and len(orjson.dumps(message(note))) <= NTFY_BODY_BYTES_MAX
+        )
+
+    return parts._replace(path=f"{root}/").geturl(), message(fitted(note, fits))
 
 
 def _teams(url: str, note: NotificationContent) -> tuple[str, Document]:
-    note = _shortened(
-        note, lambda shorter: len(orjson.dumps(_teams_message(shorter))) <= TEAMS_BODY_BYTES_MAX
+    note = fitted(
+        note, lambda note: len(orjson.dumps(_teams_message(note))) <= TEAMS_BODY_BYTES_MAX
     )
     return url, _teams_message(note)
 

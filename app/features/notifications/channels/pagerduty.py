@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 from urllib.parse import urlsplit
 
+from app.features.notifications.fitting import fitted
 from app.features.notifications.http_delivery import post
 from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Operation
 
@@ -24,7 +25,8 @@ def send(address: str, note: NotificationContent) -> None:
     key, _, host = urlsplit(address).netloc.rpartition("@")
     if not key:
         key, host = host, HOST
-    summary = f"{note.title}: {note.text.partition(chr(10))[0]}"[:SUMMARY_MAX]
+    headline = note._replace(text=note.text.partition("\n")[0], output="", link="")
+    summary = _summary(fitted(headline, lambda note: len(_summary(note)) <= SUMMARY_MAX))
     payload = {"summary": summary, "source": "chronos", "custom_details": note.document}
     links = [{"href": note.link, "text": "Chronos"}] if note.link else []
     links += [{"href": url, "text": "Runbook"} for url in note.document.get("runbooks", ())]
@@ -41,3 +43,7 @@ def send(address: str, note: NotificationContent) -> None:
     post(f"{scheme}://{host}/v2/enqueue", event | alert)
     if note.operation is Operation.TEST:
         post(f"{scheme}://{host}/v2/enqueue", event | alert | {"event_action": "resolve"})
+
+
+def _summary(note: NotificationContent) -> str:
+    return f"{note.title}: {note.text}"

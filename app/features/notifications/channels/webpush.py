@@ -25,6 +25,7 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from app.features.notifications.excerpts import printable
+from app.features.notifications.fitting import fitted
 from app.features.notifications.http_delivery import request
 from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Undelivered
 from engine.model.incident import NotificationReason
@@ -47,10 +48,16 @@ def send(address: str, note: NotificationContent) -> None:
     url, fragment = urldefrag(address.partition("+")[2])
     params = dict(parse_qsl(fragment))
     is_over = note.news is NotificationReason.RESOLVED
+    shown = fitted(
+        note._replace(
+            title=printable(note.title), text=printable(_short_text(note)), output="", link=""
+        ),
+        lambda note: len(note.title) <= TITLE_MAX and len(note.text) <= TEXT_MAX,
+    )
     message = {
         "id": note.thread,
-        "title": printable(note.title)[:TITLE_MAX],
-        "text": printable(_short_text(note))[:TEXT_MAX],
+        "title": shown.title,
+        "text": shown.text,
         "answer": note.answer,
         "is_over": is_over,
     }
