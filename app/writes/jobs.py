@@ -225,7 +225,7 @@ class Jobs:
             hint = "move the first job of the chain without a trial"
             raise InvalidDocument([Problem("schedule", reason, hint)])
         if shared is None and not is_restored:
-            spec = scoped_job(spec, job.spec, actor, document if said is None else said)
+            spec = scoped_job(self._view, spec, job.spec, actor, document if said is None else said)
         warn_about_reach(self._view, spec)
         if shared is not None:
             spec = structs.replace(spec, written=shared.written)
@@ -451,7 +451,7 @@ class Jobs:
                     identity = shared[position]
                     spec = structs.replace(spec, written=identity.written)
                 else:
-                    spec = scoped_job(spec, None, actor, document)
+                    spec = scoped_job(self._view, spec, None, actor, document)
                     warn_about_reach(self._view, spec)
                     check_request(spec)
                     identity = ReplicatedJobData(

@@ -179,7 +179,7 @@ def _warn_about_rule(
 
 
 def scoped_job(
-    spec: JobSpec, before: JobSpec | None, actor: str, written: Mapping[str, Any]
+    view: View, spec: JobSpec, before: JobSpec | None, actor: str, written: Mapping[str, Any]
 ) -> JobSpec:
     """Return a job with the `namespace` that the filters of its report mean, if it has one.
 
@@ -192,8 +192,12 @@ def scoped_job(
         return spec
     stored = before.report if before else None
     is_team = _only_reads_everywhere(actor, "job:update" if before else "job:create")
-    if stored and (stored.namespace or not stored.scope):
+    if stored and stored.namespace:
         namespace = stored.namespace
+    elif _is_teams_channel(view, spec.namespace, report.channel):
+        namespace = spec.namespace
+    elif stored and not stored.scope:
+        namespace = ""
     elif is_team and (report.channel or report.kind not in _CLUSTER_WIDE_REPORTS):
         namespace = spec.namespace
     else:
@@ -203,6 +207,12 @@ def scoped_job(
         message = f"the report of {spec.name} covers {scope}"
         add_warning("job", (spec.namespace, spec.name), "dispatch.report.namespace", message)
     return structs.replace(spec, report=structs.replace(report, namespace=namespace))
+
+
+def _is_teams_channel(view: View, namespace: str, name: str) -> bool:
+    """Return whether a name can only mean a team's channel, which takes no wider report."""
+    own, shared = (key_of("channel", each, name) for each in (namespace, GLOBAL_CHANNEL_NAMESPACE))
+    return view.resource(own) is not None and view.resource(shared) is None
 
 
 def scoped_pause(scope: Scope, actor: str) -> Scope:

@@ -135,11 +135,18 @@ def _edit_dialog(console: Console, kind: str, stored: Mapping[str, Any], body: F
         show_failure(error)
 
 
-def show_and_save(form: ResourceForm, fields: Mapping[str, Mapping[str, Any]]) -> None:
-    """Show a form with these main fields and the others collapsed, and save it when submitted."""
+def show_and_save(
+    form: ResourceForm,
+    fields: Mapping[str, Mapping[str, Any]],
+    complete_new: Callable[[dict[str, Any]], dict[str, Any]] = dict,
+) -> None:
+    """Show a form with these main fields and the others collapsed, and save it when submitted.
+
+    `complete_new` returns the document of a new resource, given the form's values.
+    """
     is_new = not isinstance(form, EditForm)
     form.show({"name": {}, **fields} if is_new else fields)
     form.show_remaining(without=() if is_new else ["namespace"])
     if form.submit_button("Save"):
-        form.save(form.values())
+        form.save(complete_new(form.values()) if is_new else form.values())
         form.close()

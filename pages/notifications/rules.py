@@ -10,6 +10,7 @@ from app.console.page import Tab
 from app.console.session import Console
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.resource_form import ResourceForm, new_resource_button, ref_of
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from pages.notifications.resource_list import resource_list, show_and_save
 
 if TYPE_CHECKING:
@@ -65,7 +66,16 @@ def render(console: Console) -> None:
 
 
 def _rule_form(form: ResourceForm) -> None:
-    show_and_save(form, _FIELDS)
+    show_and_save(form, _FIELDS, _with_namespaces)
+
+
+def _with_namespaces(rule: dict[str, Any]) -> dict[str, Any]:
+    """Limit a team's new rule to its namespace, unless the user has named any."""
+    namespace = rule.get("namespace") or GLOBAL_CHANNEL_NAMESPACE
+    names_any = rule.get("namespaces") or any("/" in job for job in rule.get("jobs") or ())
+    if names_any or namespace == GLOBAL_CHANNEL_NAMESPACE:
+        return rule
+    return rule | {"namespaces": [namespace]}
 
 
 def _summary(rule: types.Rule) -> str:

@@ -19,7 +19,7 @@ from app.features.notifications.excerpts import one_line, printable
 from app.features.notifications.grouping import job_name_of
 from app.features.notifications.layout import Layout
 from app.features.notifications.outstanding_work import OutstandingWork, outstanding_work
-from app.features.notifications.routing import attaching_rules, runbooks
+from app.features.notifications.routing import attaching_rules, runbooks, withheld_namespace
 from app.features.notifications.rules import rules_of
 from app.features.notifications.run_facts import RunFacts, read_run_facts
 from app.features.notifications.schemas import IncidentSummary
@@ -75,9 +75,15 @@ class MessageRenderer:
     def __init__(self, node: NodeContext, incident: Incident, message: Message):
         self._node, self._view, self._message = node, node.view, message
         self._incident = incident = _focused(incident, message)
+        self._rules = rules_of(node.view)
         self._is_over = message.news is NotificationReason.RESOLVED
         self._is_success = incident.kind is AlertKind.SUCCEEDED
         self._names = self._job_names()
+        self._withheld = withheld_namespace(
+            node.view, incident, self._rules, message.channel, self._names
+        )
+        if self._withheld:
+            self._incident = incident = _without_causes(incident)
         # The last message takes its subject from the same job as the first.
         first = self._is_over and incident.find_message(message.channel, NotificationReason.OPENED)
         subject = _focused(incident, first or message)
@@ -89,6 +95,9 @@ class MessageRenderer:
             self._facts = _optional(
                 lambda: node.get(_facts_cache)(run, message.made_us), RunFacts()
             )
+        if self._withheld:
+            facts = self._facts
+            self._facts = RunFacts(job=facts.job, date=facts.date, timezone=facts.timezone)
         self._dated_job = self._job_with_periods()
         if not self._facts.date and incident.kind in (AlertKind.MISSED, AlertKind.NOT_DONE):
             self._facts = self._facts._replace(date=self._latest_date())
@@ -97,7 +106,6 @@ class MessageRenderer:
                 lambda: outstanding_work(node.history, node.view, jobs, incident),
                 OutstandingWork(days=("unknown; see chronosctl run outstanding",)),
             )
-        self._rules = rules_of(node.view)
         self._runbooks = runbooks(node.view, incident, self._rules, message)
 
     def render(self) -> NotificationContent:
@@ -107,6 +115,11 @@ class MessageRenderer:
             problem = incident.title if incident.kind is AlertKind.ALARM else lead
             lead = f"The problem was: {problem}"
             facts = RunFacts(date=facts.date if self._dated_job else "")
+        if self._withheld:
+            lead = (
+                f"The details are left out, because they belong to the namespace {self._withheld}. "
+                "To get them, add it to the namespaces of the alert rule."
+            )
         answer = (
             acknowledgement_path(self._node.keyring, incident, message.channel)
             if incident.is_open
@@ -373,6 +386,11 @@ def _focused(incident: Incident, message: Message) -> Incident:
     if not (message.jobs and job and job.cause) or incident.jobs_total == 1:
         return incident
     return structs.replace(incident, cause=job.cause, execution_id=job.execution_id)
+
+
+def _without_causes(incident: Incident) -> Incident:
+    affected = {key: structs.replace(job, cause="") for key, job in incident.affected.items()}
+    return structs.replace(incident, cause="", affected=affected)
 
 
 def _listed(names: Sequence[str], hidden: int = 0) -> str:

@@ -79,6 +79,41 @@ def runbooks(view: View, incident: Incident, rules: Sequence[Rule], message: Mes
     return sorted(links)
 
 
+def withheld_namespace(
+    view: View, incident: Incident, rules: Sequence[Rule], channel: str, job_ids: Iterable[JobId]
+) -> str:
+    """Return the namespace of the jobs if a channel may not get their details, or else "".
+
+    A team's channel gets the causes, output and inputs of another namespace only through a rule
+    that names that namespace.
+    """
+    own = channel.split("/")[1]
+    if own == GLOBAL_CHANNEL_NAMESPACE:
+        return ""
+    withheld = ""
+    for job_id in job_ids:
+        job = job_in(view, incident, job_id)
+        namespace = job.namespace if job else incident.namespace
+        if namespace == own:
+            continue
+        affected = incident.affected.get(job_id)
+        workflows = map(view.job, affected.workflows if affected else ())
+        candidates = [each for each in (job, *workflows) if each and each.namespace == namespace]
+        for rule in rules:
+            is_asked_for = rule.names_namespace(namespace) and any(map(rule.covers, candidates))
+            if is_asked_for and _may_reach(view, rule, channel):
+                return ""
+        withheld = namespace
+    return withheld
+
+
+def _may_reach(view: View, rule: Rule, channel: str) -> bool:
+    """Return whether a rule names a channel, or an on-call schedule that has it."""
+    keys = channel_keys((*rule.spec.channels, *rule.spec.escalate_to), rule.namespace)
+    resources = filter(None, map(view.resource, keys))
+    return any(channel == each.key or channel in each.refs for each in resources)
+
+
 def attaching_rules(
     view: View, incident: Incident, rules: Sequence[Rule], message: Message, run: ExecutionId
 ) -> list[Rule]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from app.writes.selectors import keeps_earlier_scope, recipients_of
@@ -58,6 +59,11 @@ class Rule(NamedTuple):
         if not is_teams or is_explicit or self.reports_all:
             return True
         return namespace == self.namespace if namespace else not self.spec.has_default_alerts
+
+    def names_namespace(self, namespace: str) -> bool:
+        """Return whether the rule asks for a namespace, in `namespaces` or in a job's name."""
+        patterns = (*self.spec.namespaces, *self.spec.named_namespaces)
+        return any(fnmatchcase(namespace, pattern) for pattern in patterns)
 
     def covers(self, job: Job) -> bool:
         """Return whether the alert rule selects a job, and may notify a channel about it.

@@ -167,6 +167,16 @@ async def test_the_report_of_a_team_that_reads_everything_covers_everything(team
         assert warning in response.headers["X-Chronos-Warnings"]
 
 
+async def test_a_report_to_a_teams_channel_covers_that_team_whoever_saves_it(teams):
+    dispatch = {"type": "report", "report": {"kind": "weekly", "channel": "pager"}}
+    for namespace, scope in (("b", "b"), ("default", "")):
+        channel = {"name": "pager", "namespace": namespace, "address": CHANNEL}
+        await teams.ok("root", "channels", channel)
+        job = {"name": namespace, "namespace": "b", "schedule": "@daily", "dispatch": dispatch}
+        await teams.ok("root", "jobs", job)
+        assert teams.view.job(f"b/{namespace}").spec.report.scope == scope
+
+
 async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams, bea):
     await teams.ok("root", "rules", {"name": "default"})
 

@@ -66,6 +66,7 @@ def test_a_rule_is_added_and_edited_without_overwriting_a_newer_version(
     press(at, "Save")
     rule = rules.read("ops/reminder")
     assert (rule["remind_every"], rule["timezone"], rule["on"]) == ("", "Asia/Tokyo", ["failed"])
+    assert rule["namespaces"] == ["ops"]
 
     field(press(at, "Edit"), "Remind every").set_value("1h").run()
     rules.patch("ops/reminder", {"remind_every": "2h"})

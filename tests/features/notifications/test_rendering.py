@@ -222,3 +222,32 @@ async def test_messages_without_run_details_have_the_date_of_a_period(pipeline, 
         record = about(pipeline.door, "a", **{"execution_id": ""} | times | fields)
         text = (await render(pipeline.door, record, news)).text
         assert line in text if covers else "For date" not in text and "(for " not in text
+
+
+@pytest.mark.parametrize(
+    ("fields", "has_details"),
+    [
+        ({}, False),
+        ({"namespace": "default", "channels": ["shop/ops"]}, False),
+        ({"namespaces": ["*"]}, True),
+        ({"namespaces": ["default"]}, True),
+        ({"jobs": ["default/load"]}, True),
+        ({"jobs": ["*/load"]}, True),
+    ],
+)
+async def test_a_team_gets_the_details_of_another_only_if_a_rule_names_it(
+    door, client, fields, has_details
+):
+    run = await Node(door, client).run("Qx#7z\n", fails=True)
+    channel = CHANNEL | {"namespace": "shop", "subject": "{job}: {cause}"}
+    await client.post("/api/v1/channels", json=channel)
+    rule = {"name": "wide", "namespace": "shop", "jobs": ["lo*"], "channels": ["ops"]}
+    other = rule | {"name": "other", "jobs": ["default/other"]}
+    for document in (rule | fields, other):
+        (await client.post("/api/v1/rules", json=document)).raise_for_status()
+    record = about(door, "load", execution_id=run, cause="Qx#7z")
+    for news in (OPENED, RESOLVED):
+        note = await render(door, record, news, channel="shop/ops")
+        assert "Jobs: default/load" in note.text
+        assert ("Qx#7z" in str(note)) is has_details
+    assert "Qx#7z" in (await render(door, record)).output
