@@ -215,6 +215,8 @@ def _fitted_message(plugin: Any, address: str, note: NotificationContent) -> dic
     is_written_by_user = note.document["event"] == "notification"
     if is_sms and is_written_by_user and plugin.overflow_mode == OverflowMode.UPSTREAM:
         plugin.overflow_mode = OverflowMode.SPLIT
+        # At a line break, Apprise would send the title in an SMS of its own.
+        note = note._replace(title="", text=": ".join(filter(None, (note.title, note.text))))
     if plugin.overflow_mode != OverflowMode.SPLIT:
         note = brief(note) if is_sms and not is_written_by_user else note
         note = fitted(note, lambda note: _fits(plugin, escaped_message(address, note)))
