@@ -14,7 +14,14 @@ from app.console.widgets.comments import comments
 from app.console.widgets.format import ago, clock, display_now, plain
 from app.console.widgets.layout import section
 from app.console.widgets.live import live
-from app.features.jobs.copies import describe_copy, read_copies, unverified_warning
+from app.features.jobs.copies import (
+    created_at,
+    describe_copy,
+    read_copies,
+    restore_commands,
+    shown_copy,
+    unverified_warning,
+)
 from pages.jobs.day_grid import day_grid
 from pages.jobs.failure_banner import failure_banner
 from pages.jobs.heartbeat_instructions import heartbeat_instructions
@@ -89,17 +96,13 @@ def _days(console: Console, shown: ShownJob, recent: RecentRuns) -> None:
 
 
 def _last_copy(console: Console, copies: types.BackupCopies, zone: str) -> None:
-    copy = copies["verified"]
-    with section(
-        "Last verified copy",
-        ago(copy["reported_at"], display_now()) if copy else "",
-        key="job_copy",
-    ):
+    heading, copy = shown_copy(copies)
+    with section(heading, ago(created_at(copy), display_now()) if copy else "", key="job_copy"):
         if copy:
-            st.text(f"{copy['location']}\n{describe_copy(copy, clock(copy['reported_at'], zone))}")
-            if copy["restore_command"]:
-                st.caption("To restore it, run this command on that machine, as the job's user:")
-                st.code(copy["restore_command"], language="bash", wrap_lines=True)
+            st.text(f"{copy['location']}\n{describe_copy(copy, clock(created_at(copy), zone))}")
+            for sentence, command in restore_commands(copy):
+                st.caption(sentence)
+                st.code(command, language="bash", wrap_lines=True)
         if newest := copies["unverified"]:
             st.warning(plain(unverified_warning(copies)), icon=":material/warning:")
             console.link(

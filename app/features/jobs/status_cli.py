@@ -16,7 +16,14 @@ from app.cli.times import local_time, with_local_times
 from app.client.errors import ApiError
 from app.client.job_targets import host_of, target_options
 from app.client.run_summary import date_words
-from app.features.jobs.copies import describe_copy, read_copies, unverified_warning
+from app.features.jobs.copies import (
+    created_at,
+    describe_copy,
+    read_copies,
+    restore_commands,
+    shown_copy,
+    unverified_warning,
+)
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -259,13 +266,11 @@ def _log_lines(client: ApiClient, runs: Sequence[types.Execution]) -> Iterator[s
 
 def _copy_lines(copies: types.BackupCopies) -> Iterator[str]:
     yield ""
-    if copy := copies["verified"]:
-        yield f"Last verified copy: {copy['location']}"
-        yield f"  {describe_copy(copy, local_time(copy['reported_at']))}"
-        if copy["restore_command"]:
-            yield from (
-                "To restore it, run on that machine, as the job's user:",
-                f"  {copy['restore_command']}",
-            )
+    heading, copy = shown_copy(copies)
+    if copy:
+        yield f"{heading}: {copy['location']}"
+        yield f"  {describe_copy(copy, local_time(created_at(copy)))}"
+        for sentence, command in restore_commands(copy):
+            yield from (sentence, f"  {command}")
     if warning := unverified_warning(copies):
         yield f"Warning: {warning}"

@@ -2431,7 +2431,8 @@ class Jobs(Asking):
         """Show a backup job's last verified copy, and the command that restores it.
 
         Both fields are null unless the job or one of its steps reports the output
-        `backup_verified`.
+        `backup_verified`. The output `backup_last_copy` names the last verified copy that still
+        exists, or is `none`.
         """
         result: types.BackupCopies = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/copies")
         return result

@@ -641,7 +641,7 @@ class Backup(TypedDict):
 
 
 class BackupCopies(TypedDict):
-    """A job's last verified copy, and its last unverified copy if that is newer."""
+    """A job's last verified copy that exists, and its last unverified copy if that is newer."""
 
     verified: BackupCopy | None
     unverified: BackupCopy | None
@@ -651,12 +651,16 @@ class BackupCopy(TypedDict):
     """A copy that a run of a backup job reported."""
 
     execution_id: str
+    """The run that made the copy, or else the last one that found it."""
     reported_at: str
+    created_at: str
     machine: str
     location: str
     """The output `backup_copy`: a path or a snapshot."""
     restore_command: str
     """The output `backup_restore`."""
+    admin_restore_command: str
+    """The output `backup_restore_admin`: for an administrator, who can restore more."""
     size: dict[str, float]
     """Those of the metrics `bytes`, `files` and `rows` that were reported."""
 

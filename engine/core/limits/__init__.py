@@ -116,7 +116,7 @@ CODE_FILES: Final = _document(20_000, "files", "a job's code", hint=CODE_SIZE.hi
 PIPELINE_SOURCE: Final = _document(
     MIB, BYTES, "a pipeline's Python file", hint="move its logic to other modules"
 )
-TEMPLATE_TEXT: Final = _document(32 * KIB, BYTES, "a template", code="TOO_LARGE")
+TEMPLATE_TEXT: Final = _document(64 * KIB, BYTES, "a template", code="TOO_LARGE")
 EXPRESSION_LENGTH: Final = _document(
     10_000, CHARACTERS, "an expression", hint="split it over several steps or triggers"
 )

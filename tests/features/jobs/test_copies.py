@@ -13,7 +13,7 @@ WHY = " The log of run exe_2 says why."
         ("/a", None, ""),
         ("/a", "/a", f"A newer copy that is not verified has replaced this one.{WHY}"),
         ("/a", "/b", f"A newer copy is not verified: /b.{WHY}"),
-        (None, "/b", f"No run in the history has verified its copy.{WHY}"),
+        (None, "/b", f"No verified copy was found.{WHY}"),
     ],
 )
 def test_the_warning_says_whether_the_verified_copy_still_exists(verified, unverified, warning):

@@ -202,8 +202,11 @@ class DatabaseServer(Database):
     def restore(self, command):
         for name in self.databases("restored"):
             self.sql(f"DROP DATABASE {name}")
-        # There is no terminal at which to enter the password.
-        return super().restore(command.replace("--password", f"--password={PASSWORD}"))
+        return super().restore(self.with_password(command))
+
+    def with_password(self, command):
+        """There is no terminal at which to enter the password."""
+        return command.replace("--password", f"--password={PASSWORD}")
 
     def restored_items(self, folder):
         return self.items(*self.databases("restored") or ["missing"])

@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import socket
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, chdir, suppress
 from itertools import count, takewhile
 from pathlib import Path
 
@@ -30,9 +31,12 @@ from tests.kit.certificates import Authority
 from tests.kit.cluster import Cluster, wait_for
 from tests.kit.command_jobs import ended
 from tests.kit.programs import require_program, require_root
+from tests.kit.receiver import receiver
 from tests.kit.servers import PASSWORD, quick_folder, rclone
 from tests.kit.servers.mariadb import mariadb
+from tests.kit.servers.mysql import mysql, mysql_program
 from tests.kit.servers.postgres import USER, postgres, standby
+from tests.kit.servers.sshd import sshd
 
 pytestmark = pytest.mark.external
 
@@ -99,6 +103,9 @@ class BackupJob:
         assert not run.is_verified
         return run
 
+    def last_verified(self):
+        return self.node.request("GET", f"{self.path}/copies")["verified"]
+
     def restore(self, run):
         return self.subject.restore(run.outputs["backup_restore"])
 
@@ -109,6 +116,11 @@ class BackupJob:
         assert self.restore(run) == self.subject.items()
         assert self.subject.leftovers() == []
         return run
+
+
+def check(node, subject, **values):
+    body = {"values": as_strings(subject.values | values)}
+    return node.request("POST", f"/api/v1/templates/{subject.template}/check", json=body)
 
 
 def as_strings(values):
@@ -144,7 +156,8 @@ def postgres_server(certificate):
 @pytest.fixture(scope="module")
 def mariadb_server(certificate):
     setup = (
-        f"CREATE USER {USER} IDENTIFIED BY '{PASSWORD}';\nGRANT ALL ON *.* TO {USER};\n"
+        f"CREATE USER {USER} IDENTIFIED BY '{PASSWORD}';\n"
+        f"GRANT ALL ON *.* TO {USER} WITH GRANT OPTION;\n"
         "DELETE FROM mysql.global_priv WHERE user = '';\nFLUSH PRIVILEGES;\n"
     )
     with mariadb(certificate, setup) as server:
@@ -176,8 +189,9 @@ def give_to(user, folder):
 
 
 @every_template
-def test_an_upgraded_job_reports_its_size_and_leaves_the_source_alone(node, subject):
-    job = BackupJob(node, subject, version="1.0.0")
+@pytest.mark.parametrize("version", ["1.0.0", "2.0.0"])
+def test_an_upgraded_job_reports_its_size_and_leaves_the_source_alone(node, subject, version):
+    job = BackupJob(node, subject, version=version)
     job.run()
     subject.keep_only(8)
     before = {file: file.read_bytes() for file in subject.source.iterdir()}
@@ -193,14 +207,10 @@ def test_an_upgraded_job_reports_its_size_and_leaves_the_source_alone(node, subj
 
 @every_template
 def test_the_check_tests_the_requirements_and_changes_nothing(node, subject):
-    def check(**values):
-        body = {"values": as_strings(subject.values | values)}
-        return node.request("POST", f"/api/v1/templates/{subject.template}/check", json=body)
-
     before = set(subject.root.rglob("*"))
-    assert (result := check())["passed"], result
+    assert (result := check(node, subject))["passed"], result
     for name in subject.values.keys() & {"source", "database", "directory", "repository"}:
-        result = check(**{name: subject.root / "missing"})
+        result = check(node, subject, **{name: subject.root / "missing"})
         assert (result["passed"], "Failed: " in result["output"]) == (False, True)
     assert set(subject.root.rglob("*")) == before
 
@@ -218,7 +228,7 @@ def test_a_source_that_is_being_written(job, subject):
         stack.callback(pool.submit(write).result)
         stack.callback(done.set)
         run = job.run()
-    assert run.is_verified
+    assert (run.is_verified, run.warnings) == (True, "")
     assert before.items() <= job.restore(run).items() <= subject.items().items()
 
 
@@ -275,7 +285,7 @@ def test_a_link_to_data_outside_the_source_is_stored_with_a_warning(job, subject
     (subject.source / "uploads").symlink_to(subject.root / "elsewhere")
     (subject.source / "loop").symlink_to(".")
     (subject.source / "dangling").symlink_to("missing")
-    assert job.backs_up().warnings.endswith("that they point to: uploads")
+    assert job.backs_up().warnings.endswith("is not copied: uploads")
     assert [link.is_symlink() for link in subject.root.glob("tmp*/**/uploads")] == [True]
 
 
@@ -301,7 +311,7 @@ def test_a_full_and_then_unmounted_destination(job, subject):
 @only(Rsync)
 @pytest.mark.parametrize("is_mount_point", [True, False])
 def test_a_remote_mirror_that_has_vanished(job, subject, is_mount_point):
-    (ssh := subject.root / "ssh").write_text('#!/bin/sh\nshift 3; exec "$@"\n')
+    (ssh := subject.root / "ssh").write_text('#!/bin/sh\nshift 3; exec sh -c "$*"\n')
     ssh.chmod(0o755)
     job.change(destination=f"store:{subject.destination}").run()
     job.run()
@@ -313,8 +323,8 @@ def test_a_remote_mirror_that_has_vanished(job, subject, is_mount_point):
     assert job.run(accept_change=True).is_verified
 
 
-@only(Rsync, Rclone)
-def test_files_that_vanish_while_they_are_mirrored(job, subject):
+@only(*DIRECTORIES)
+def test_files_that_vanish_while_they_are_copied(job, subject):
     before, done = subject.items(), threading.Event()
     (old := subject.destination / "old").write_text("")
 
@@ -328,23 +338,24 @@ def test_files_that_vanish_while_they_are_mirrored(job, subject):
         stack.callback(done.set)
         run = job.run()
     assert before.items() <= job.restore(run).items()
-    assert not old.exists()
+    assert (old.exists(), run.warnings) == ("delete" not in subject.values, "")
 
 
 @every_template
 def test_a_source_that_has_lost_its_files(job, subject):
     good, before = job.backs_up(), subject.items()
     subject.keep_only(2)
-    for _ in range(2):
-        small = job.run()
-        assert "so nothing was deleted" in small.warnings
-        assert not small.is_verified
+    for _ in range(3):
+        job.fails(f"chronosctl job run default/{job.name} -i accept_change=true")
+    assert len([*subject.destination.glob("*.unverified.*")]) <= 2
     subject.keep_only(0)
     job.run("failed")
-    assert job.restore(good) == before
+    assert job.last_verified()["location"] == good.outputs["backup_copy"]
+    assert subject.restore(job.last_verified()["restore_command"]) == before
 
     subject.add(1)
     job.backs_up(accept_change=True)
+    job.backs_up()
     if isinstance(subject, Restic):
         assert subject.tags() == [[f"default/{job.name}"]]
 
@@ -371,6 +382,105 @@ def test_rotation_counts_only_the_verified_copies_of_its_own_job(job, subject):
     assert [file.exists() for file in old] == [False, False, True, True, True]
     assert Path(run.outputs["backup_copy"]).stat().st_mode & 0o077 == 0
     job.change(directory=subject.source).fails("Choose a backup directory outside")
+
+
+@only(Sqlite)
+def test_lost_rows_alert_without_a_rule_and_an_empty_database_is_accepted_once(node, job, subject):
+    subject.sql("CREATE TABLE orders AS SELECT a.n FROM items a, items b, items c")
+    node.request("PATCH", job.path, json={"enabled": True, "schedule": "@yearly"})
+    with receiver() as (host, received):
+        node.request("POST", "/api/v1/channels", json={"name": "ops", "address": f"http://{host}"})
+        job.backs_up()
+        subject.sql("DELETE FROM orders WHERE rowid > 90")
+        job.fails("has 100 rows instead of 1010")
+        wait_for(lambda: any(b"100 rows instead" in body for *_, body in received), what="an alert")
+        node.request("DELETE", "/api/v1/channels/ops")
+    subject.sql("DELETE FROM orders")
+    subject.keep_only(0)
+    job.fails("has no data")
+    job.backs_up(accept_change=True)
+    job.backs_up()
+
+
+@only(Tar, Postgres)
+def test_a_failed_run_reports_the_copy_that_exists(job, subject):
+    job.change(keep=2)
+    first, second = (Path(job.run().outputs["backup_copy"]) for _ in range(2))
+    job.change(**{"port": 1} if "port" in subject.values else {"source": "/missing"})
+    second.unlink()
+    job.run("failed")
+    assert job.last_verified()["location"] == str(first)
+    first.unlink()
+    job.run("failed")
+    assert job.last_verified() is None
+
+
+@only(*DIRECTORIES)
+@pytest.mark.parametrize("has_two_sources", [False, True])
+def test_sources_and_excluded_files(job, subject, has_two_sources):
+    other = subject.root / "cache/[etc]"  # a pattern does not apply to the path of a source
+    kept = ["a/tmp/1", "logs/old/2.log", "cached/3"]
+    excluded = ["cache/4", "a/b/cache/5", "tmp/6", "logs/7.log", "a/8.swp", "full/9"]
+    for path in (*(subject.source / name for name in (*kept, *excluded)), other / "10"):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text("text")
+    (subject.source / "cache/outside").symlink_to(subject.root)
+    (subject.root / "cache/unrelated").touch()
+    values = {
+        "source": f"{subject.source}, {other}" if has_two_sources else subject.source,
+        "exclude": f"cache/, /tmp\nlogs/*.log,*.swp\n{subject.source}/full",
+    }
+    assert (result := check(job.node, subject, **values))["passed"], result
+    with socket.socket(socket.AF_UNIX) as listener, chdir(subject.source):
+        listener.bind("app.sock")
+    run = job.change(**values).backs_up()
+    names = {path.name for path in subject.root.glob("tmp*/restored/**/*")}
+    wanted = {Path(name).name for name in kept} | ({"10"} if has_two_sources else set())
+    assert names & {"10", "unrelated", *(Path(name).name for name in kept + excluded)} == wanted
+    assert (run.warnings, int(run.outputs["files"])) == ("", 11 + len(wanted))
+    if has_two_sources:
+        (other / "10").unlink()
+        job.fails("is empty")
+
+
+@only(Tar)
+def test_the_check_finds_an_unreadable_file(node, subject):
+    give_to("nobody", subject.root)
+    (subject.source / "private").touch(0o600)
+    assert "private cannot be read" in check(node, subject, run_as="nobody")["output"]
+    assert check(node, subject, run_as="nobody", exclude="private")["passed"]
+
+
+@only(Postgres, Mariadb)
+def test_all_databases_and_further_options(node, subject):
+    is_postgres = isinstance(subject, Postgres)
+    for name in subject.databases("-a") + subject.databases("restored"):
+        if name != subject.name:
+            subject.sql(f"DROP DATABASE {subject.quote}{name}{subject.quote}")
+    subject.sql("CREATE DATABASE small")
+    subject.sql("CREATE TABLE a (n int); CREATE TABLE b (n int); INSERT INTO a VALUES (1)", "small")
+    option = "--exclude-table 'b'" if is_postgres else "--ignore-table 'small.b'"
+    values = {"database": "*", "extra_options": option}
+    assert (result := check(node, subject, **values))["passed"], result
+    job = BackupJob(node, subject, **values)
+    run = job.run()
+    assert USER in Path(run.outputs["backup_copy"], "accounts.sql").read_text()
+    script = Path(run.outputs["backup_copy"], "restore.sh")
+    script.write_text(subject.with_password(script.read_text()))
+    subject.shell_out("bash", "-c", run.outputs["backup_restore"])
+    restored = subject.databases("restored")
+    (large,) = (name for name in restored if "home" in name)
+    (small,) = (name for name in restored if name.endswith("small"))
+    assert subject.items(large) == subject.items()
+    assert subject.sql("CREATE TABLE b (n int); SELECT n FROM a", small) == [["1"]]
+    job.run()
+    for name in restored:
+        subject.sql(f"DROP DATABASE {name}")
+    job.run()
+    subject.sql("DROP DATABASE small")
+    job.fails("0 bytes in small")
+    job.run(accept_change=True)
+    assert (len(os.listdir(subject.destination)), subject.leftovers()) == (1, [])
 
 
 # ---- single programs ----------------------------------------------------------------------------
@@ -407,7 +517,8 @@ def test_a_mirror_keeps_the_files_that_a_truncated_source_replaces(job, subject,
     before = subject.items()
     for name in before:
         (subject.source / name).write_text("")
-    assert "bytes instead of" in job.run().warnings
+    run = job.run("failed" if delete else "success")
+    assert "bytes instead of" in run.text
     kept = {file.read_text() for file in subject.destination.rglob("*.item*")}
     assert kept >= set(before.values())
     subject.add(10)
@@ -467,8 +578,8 @@ def test_the_dump_of_a_standby_is_kept_and_can_be_checked_elsewhere(job, subject
         run = job.change(port=replica.port).fails("set check_host")
         assert Path(run.outputs["backup_copy"]).exists()
         assert "unlogged tables: cache" in job.change(check_port=subject.port).backs_up().warnings
-        assert not job.change(check_port=0, restore_check=False).run().is_verified
-    assert len(os.listdir(subject.destination)) == 1
+        assert "not restored" in job.change(check_port=0, restore_check=False).run().text
+    assert [*subject.destination.iterdir()] == [Path(job.last_verified()["location"])]
 
 
 @only(Postgres)
@@ -477,12 +588,15 @@ def test_a_dump_that_its_user_cannot_restore_is_kept(job, subject):
         f"CREATE USER reader CREATEDB PASSWORD '{PASSWORD}' IN ROLE pg_read_all_data;"
         "CREATE PUBLICATION changes FOR ALL TABLES"
     )
+    subject.sql("CREATE ROLE shop; GRANT SELECT ON items TO shop")
     job.change(username="reader").backs_up()
+    subject.restore(job.last_verified()["admin_restore_command"])
+    assert subject.sql("SET ROLE shop; SELECT count(*) FROM items", *subject.databases("restored"))
     subject.sql("CREATE EXTENSION pg_stat_statements")
     run = job.fails("permission denied to create extension")
     assert len(os.listdir(subject.destination)) == 2
-    as_superuser = run.outputs["backup_restore"].replace("-U reader", f"-U {USER}")
-    assert subject.restore(as_superuser) == subject.items()
+    assert subject.restore(run.outputs["backup_restore_admin"]) == subject.items()
+    assert "create extension" in check(job.node, subject, username="reader")["output"]
 
 
 @only(Postgres)
@@ -531,3 +645,80 @@ def test_the_login_of_the_job_wins_over_option_files(job, subject):
     job.change(host="localhost").backs_up()
     (subject.root / ".my.cnf").write_text(f"[client]\nport={subject.port}\n")
     job.change(host="127.0.0.1", port=0).backs_up()
+
+
+LEAST_PRIVILEGES = (
+    f"CREATE USER bk IDENTIFIED BY '{PASSWORD}';"
+    "GRANT SELECT, SHOW VIEW, TRIGGER, EVENT ON *.* TO bk;"
+    r"GRANT ALL ON `chronos\_restore\_check\_%`.* TO bk;"
+)
+
+
+@only(Mariadb)
+def test_the_least_privileged_user_of_mariadb(node, job, subject):
+    subject.sql(f"{LEAST_PRIVILEGES} CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO SELECT 1")
+    assert (result := check(node, subject, username="bk"))["passed"], result
+    outputs = job.change(username="bk").run().outputs
+    subject.shell_out("bash", "-c", subject.with_password(outputs["backup_restore"]))
+    (restored,) = subject.databases("chronos")
+    assert subject.items(restored) == subject.items()
+    as_administrator = outputs["backup_restore_admin"].replace("=root", f"={USER}")
+    assert subject.restore(as_administrator) == subject.items()
+    subject.sql(f"DROP DATABASE {restored}; CREATE VIEW numbers AS SELECT n FROM items")
+    assert "ERROR 1227" in check(node, subject, username="bk")["output"]
+    assert subject.leftovers() == []
+    job.change(extra_options="--master-data").fails("Remove --master-data")
+
+
+@only(Mariadb)
+def test_mysql_is_dumped_by_its_own_programs(node, subject):
+    setup = (
+        "CREATE DATABASE gen; USE gen; CREATE TABLE items (n int, twice int AS (2 * n) STORED);"
+        f"INSERT INTO items (n) VALUES (2); {LEAST_PRIVILEGES}"
+    )
+    with mysql(setup) as server:
+        values = {"port": server.port, "username": "bk", "database": "gen"}
+        assert "Install MySQL's own" in check(node, subject, **values)["output"]
+        job = BackupJob(node, subject, **values)
+        job.fails("Install MySQL's own")
+        for name in ("mysql", "mysqldump"):
+            (subject.root / name).symlink_to(mysql_program(name))
+        subject.shell_out("bash", "-c", subject.with_password(job.run().outputs["backup_restore"]))
+        run = job.change(database="*").run()
+    accounts = Path(run.outputs["backup_copy"], "accounts.sql").read_text()
+    assert ("CREATE USER IF NOT EXISTS `bk`" in accounts, run.warnings) == (True, "")
+
+
+@only(Rsync)
+@pytest.mark.parametrize("restriction", ["", "-wo -no-del"])
+def test_a_key_that_rrsync_restricts(node, subject, restriction):
+    rrsync, key = require_program("rrsync", "rsync"), subject.root / "key"
+    (store := subject.root / "store").mkdir()
+    server = sshd(subject.root / "sshd", PASSWORD)
+    subject.shell_out("ssh-keygen", "-q", "-ted25519", "-N", "", "-f", key)
+    public = key.with_suffix(".pub").read_text()
+    line = f'command="{rrsync} {restriction} {store}",restrict {public}'
+    (server.folder / "authorized_keys").write_text(line)
+    trust = f"-o StrictHostKeyChecking=accept-new -o UserKnownHostsFile={subject.root}/hosts"
+    values = {
+        "destination": "ann@127.0.0.1:my app",
+        "ssh_options": f"-F none -p {server.port} -i {key} {trust}",
+        "delete": not restriction,
+    }
+    job = BackupJob(node, subject, **values)
+    assert "unverified" not in job.fails("could not copy").text
+    server.start()
+    try:
+        assert (result := check(node, subject, **values))["passed"], result
+        assert check(node, subject, **values | {"delete": True})["passed"] is not bool(restriction)
+        job.run()
+        subject.keep_only(8)
+        run = job.run() if restriction else job.backs_up()
+        before = subject.items()
+        for name in before:
+            (subject.source / name).write_text("")
+        job.run("success" if restriction else "failed")
+    finally:
+        server.stop()
+    assert {*before.values()} <= {file.read_text() for file in store.rglob("*.item")}
+    assert ("backup_restore" in run.outputs, run.warnings) == (not restriction, "")

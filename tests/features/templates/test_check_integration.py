@@ -96,14 +96,14 @@ def test_a_backup_job_shows_its_last_verified_copy(client, kind, tmp_path):
         "id"
     ]
 
-    def status_after(copy, verified):
+    def status_after(copy, verified, more=""):
         lines = f"backup_copy={copy}\nbackup_verified={verified}\nbackup_restore=tar xf '{copy}'\n"
-        (tmp_path / "outputs").write_text(lines)
+        (tmp_path / "outputs").write_text(lines + more)
         client.jobs.trigger(job, wait="1m")
         return ctl(client, "status", job).output
 
     assert client.jobs.read_copies(job) == {"verified": None, "unverified": None}
-    assert "No run in the history has verified" in status_after("/first", "false")
+    assert "No verified copy" in status_after("/first", "false")
     assert "Warning" not in status_after("/a  b", "true")
     status = status_after("/third", "false")
     page = Pages(client).open("jobs.job", id=job)
@@ -111,3 +111,12 @@ def test_a_backup_job_shows_its_last_verified_copy(client, kind, tmp_path):
     for text in ("on db1, 2,048 bytes", "tar xf '/a  b'", "not verified: /third"):
         assert text in status
         assert text in shown.replace("\\", "")
+
+    dump = "/shop-20270101T000000Z.dump"
+    assert f"Last copy: {dump}" in status_after(dump, "false")
+    older = "backup_last_copy=/older\nbackup_last_created_at=20200615T120000Z\n"
+    status = status_after("/fourth", "false", f"{older}backup_last_restore_admin=load /older\n")
+    for text in ("Last verified copy: /older", "2020-06-1", "runs as root:\n  load /older"):
+        assert text in status
+    assert "No verified copy" in status_after("/fifth", "false", "backup_last_copy=none\n")
+    assert "Last verified copy: /sixth" in status_after("/sixth", "true")

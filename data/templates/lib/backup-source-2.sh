@@ -1,0 +1,92 @@
+
+# For templates that copy the directories in SOURCE, without what EXCLUDE matches. A copy has the
+# contents of a single directory at its top, and each of several directories under its full path.
+escape_pattern() { sed 's/[][*?{}\\]/\\&/g'; }
+
+# Enters the directory to which the copy's paths are relative, and sets:
+#   sources   the real paths of the directories
+#   members   the same, relative to the current directory
+#   excluded  patterns that start at the current directory, in which ** matches several levels
+#   pruned    the same as an expression of find
+enter_source() {
+  local given paths=() index
+  sources=() members=() excluded=() pruned=(-false)
+  while IFS= read -r given; do
+    [ -n "$given" ] || continue
+    cd -P "$given" 2>/dev/null || fail "$given cannot be opened. Check that its file system is mounted."
+    case $(ls -A) in
+      '' | lost+found) fail "$given is empty. Check that its file system is mounted." ;;
+    esac
+    paths+=("${given%/}") sources+=("$PWD") members+=(".${PWD%/}")
+  done <<<"$(awk '{ gsub(/, *\//, "\n/"); print }' <<<"${SOURCE:?}")"
+  if ((${#sources[@]} == 1)); then members=(.); else cd /; fi
+  for index in "${!members[@]}"; do exclude_from "${members[index]}" "${paths[index]}"; done
+}
+
+# exclude_from MEMBER PATH: a pattern without a slash is a name at any depth. Any other is a path,
+# either in full or from the source.
+exclude_from() {
+  local top pattern deeper
+  top=$(escape_pattern <<<"$1")
+  while read -r pattern; do
+    case $pattern in
+      "$2"/*) pattern=${pattern#"$2"} ;;
+      ./*) pattern=${pattern#.} ;;
+      '**/'*) pattern=${pattern#'**/'} ;;
+    esac
+    pattern=${pattern%/}
+    if [[ $pattern == */* ]]; then
+      pattern=${pattern#/}
+      deeper=$(sed 's|[^/][^/]*|*|g' <<<"$pattern")/*
+      pruned+=(-o -path "$top/$pattern" ! -path "$top/$deeper")
+      excluded+=("${top#.}/$pattern")
+    elif [ -n "$pattern" ]; then
+      pruned+=(-o -name "$pattern" -path "$top/*")
+      excluded+=("${top#.}/$pattern" "${top#.}/**/$pattern")
+    fi
+  done <<<"$(tr , '\n' <<<"/lost+found,${EXCLUDE:-}")"
+}
+
+list_source() { find "${members[@]}" \( "${pruned[@]}" \) -prune -o "$@"; }
+# The copying program reports what cannot be read.
+find_in_source() { list_source "$@" 2>/dev/null || true; }
+
+# is_in_source REAL_PATH
+is_in_source() {
+  local source
+  for source in "${sources[@]}"; do
+    if [[ $1/ == "${source%/}"/* ]]; then return 0; fi
+  done
+  return 1
+}
+
+# Enters the source, and sets `files` and `bytes`.
+measure_source() {
+  enter_source
+  read -r files bytes <<<"$(find_in_source \( -type f -o -type l \) -exec ls -dlnq {} + |
+    awk '{ bytes += $5 } END { printf "%d %.0f", NR, bytes }')"
+  ((files > 0)) || is_empty=true
+}
+
+# Sets `outside_links` to the symbolic links that lead to data outside the source, one on each line.
+find_outside_links() {
+  local link target
+  outside_links=$(find_in_source -type l -print | while IFS= read -r link; do
+    [ -d "$link" ] || [ -f "$link" ] || continue
+    target=$(readlink -f "$link")
+    case $target/ in
+      (/usr/bin/* | /usr/lib/* | /usr/share/* | /proc/* | /run/*) ;;
+      (*) is_in_source "$target" || printf '%s\n' "${link#./}" ;;
+    esac
+  done)
+  warn_about "Add the targets of these links to source, or the links to exclude, because their data is not copied" "$outside_links"
+}
+
+# judge_differences LINES: differences from the source are expected only if it was being written.
+judge_differences() {
+  [ -n "$1" ] || return 0
+  if [ -z "$(find_in_source -cmin -$((SECONDS / 60 + 1)) -print | head -n 1)" ]; then
+    fail "The copy differs from its source: $1"
+  fi
+  log_count "Changes during the backup" "$1"
+}
