@@ -12,7 +12,7 @@ import json
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import Any, Final, cast
 
 import yaml
@@ -65,6 +65,8 @@ Elsewhere such quotes are probably plain quotes that a chat program has converte
 """
 
 _COMMAND_KEYS: Final = ("command", "run")
+_WRAPPED_LENGTH: Final = 80
+"""A line of this length was wrapped on purpose, as in an export."""
 _SHELL_TEST: Final = re.compile(r"\b(?:command|run): +\[\[? ")
 _BLANKS: Final = re.compile(r"[ \t\r\n]*")
 _SURROGATE_ESCAPE: Final = re.compile(r"\\u[dD][89a-fA-F]")
@@ -127,6 +129,7 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         self._found = found
         self._text_fields = text_fields
         self._changed_commands = changed_commands
+        self._lines = cache(text.splitlines)
 
     def construct_document(self, node: Node) -> Any:
         """Build a document's value, and note its ambiguous values."""
@@ -155,7 +158,7 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
             raise _AmbiguousYamlError("an alias is not allowed", mark)
         is_command = isinstance(index, ScalarNode) and index.value in _COMMAND_KEYS
         if is_command and self._changed_commands is not None:
-            self._changed_commands += _command_changes(event)
+            self._changed_commands += _command_changes(event, self._lines)
         node = super().compose_node(parent, index)
         if node is None:
             return None
@@ -205,7 +208,7 @@ class _LenientLoader(_NoAliasLoader):
     is_lenient = True
 
 
-def _command_changes(event: Any) -> Iterator[Problem]:
+def _command_changes(event: Any, lines: Callable[[], list[str]]) -> Iterator[Problem]:
     """Yield how YAML changes a shell command. The field of each problem is its line number."""
     if not isinstance(event, yaml.events.ScalarEvent):
         return
@@ -214,6 +217,8 @@ def _command_changes(event: Any) -> Iterator[Problem]:
         reason = f"YAML drops the ! before the command, which becomes: {event.value[:60]}"
         yield Problem(str(start.line + 1), reason, "put the whole command in quotes")
     elif not event.style and end.line > start.line:
+        if all(len(line) >= _WRAPPED_LENGTH for line in lines()[start.line : end.line]):
+            return
         reason = f"YAML joins the lines of the command, which becomes: {event.value[:60]}"
         hint = "write | after the colon to keep the lines, or > to join them"
         yield Problem(str(start.line + 1), reason, hint)

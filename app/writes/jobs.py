@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from app.writes.fire_times import FireTimes
-from app.writes.followed_jobs import check_deletion, check_edit
+from app.writes.followed_jobs import check_creation, check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
 from app.writes.job_checks import why_git_reverts
 from app.writes.job_parser import JobParser
@@ -162,6 +162,8 @@ class Jobs:
             command = self._create_command(documents, actor, request_id, shared, restores)
             self._proposer.check(command, actor)
             if not self._was_accepted(request_id):
+                for new in command.jobs if self._view.adoptions() else ():
+                    check_creation(self._view, new.spec, actor)
                 written = [(new.spec, new.enabled) for new in command.jobs]
                 self._policies.check_jobs(written)
                 self._check(written)
@@ -236,7 +238,7 @@ class Jobs:
         if (spec, enabled) != (job.spec, job.enabled) and not self._was_accepted(request_id):
             proposed = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
             self._proposer.check(proposed, actor)
-            check_edit(self._view, job, spec, actor)
+            check_edit(self._view, job, spec, actor, enabled=enabled)
             # The node's own edits, such as rebalancing, also count only new violations.
             before = job if is_kept or not isinstance(actor, Caller) else None
             self._policies.check_jobs([(spec, enabled)], before)
@@ -318,6 +320,7 @@ class Jobs:
         job = known_job(self._view, ref)
         if enabled and not job.enabled and not self._was_accepted(request_id):
             self._proposer.check(EnableJob(id=job.id, next_us=None), actor)
+            check_edit(self._view, job, job.spec, actor, enabled=True)
             self._policies.check_jobs([(job.spec, True)], job)
             self._fires.warn_if_passed(job.spec)
             self._parser.warn_about_machine(job.spec)

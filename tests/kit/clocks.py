@@ -21,6 +21,9 @@ class FixedStartClock(SystemClock):
     def now_us(self) -> Instant:
         return self.monotonic_us() + self._offset_us
 
+    def skip(self, seconds: int) -> None:
+        self._offset_us += seconds * SECOND
+
 
 class SetClock:
     """A wall clock and a monotonic clock that only move when a test moves them."""

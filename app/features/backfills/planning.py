@@ -28,7 +28,7 @@ from engine.model.runs.backfill import Backfill, clip_spans
 from engine.model.runs.backfill_document import BackfillRequest, Which
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
-from engine.model.runs.reason import Reason
+from engine.model.runs.reason import RAN_ELSEWHERE
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of, jobs_within
 from engine.state.view import View
@@ -128,7 +128,7 @@ def _is_selected(decided: WorkRecord, which: Which) -> bool:
     """Return whether a backfill covers fire times. A run that a user stopped stays stopped."""
     if decided.outcome is Outcome.FAILED:
         return which is not Which.SKIPPED
-    if which is Which.UNDONE and decided.reason_code is Reason.OTHER_REGION:
+    if which is Which.UNDONE and decided.reason_code in RAN_ELSEWHERE:
         return False
     return which is not Which.FAILED and decided.status == Status.SKIPPED
 

@@ -463,7 +463,7 @@ async def job_stats(request: Request, ref: str, window: str = "24h") -> Reply[Jo
     return fetched(request, cast(JobStats, stats))
 
 
-@router.post("/{ref:jobref}/enable", responses=errors(404, 503))
+@router.post("/{ref:jobref}/enable", responses=errors(404, 409, 503))
 @needs("job:enable")
 async def enable_job(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Enable a job, so that it runs on its schedule. This also approves its version."""

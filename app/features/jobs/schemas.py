@@ -340,7 +340,7 @@ class ListedJob(Job):
     is_enabled_by_git: NotRequired[bool]
     """With `compact`, whether a Git sync would enable the job again if it were disabled."""
     followed_crontab: NotRequired[str]
-    """With `compact`, the crontab whose line the job follows, if there is one."""
+    """With `compact`, the followed crontab that has or had the job's line, if there is one."""
 
 
 class Jobs(ResponseModel):

@@ -24,6 +24,7 @@ from app.features.jobs.copies import (
     shown_copy,
     unverified_warning,
 )
+from app.features.jobs.crontab_status import crontab_lines
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -56,6 +57,7 @@ def status(
             lines: list[str] = []
             if output is Output.TABLE:
                 lines += _job_lines(job, runs, _results(client, runs))
+                lines += crontab_lines(client, [job])
                 lines += _log_lines(client, runs)
                 lines += _copy_lines(copies) if copies else ()
             show(
@@ -70,6 +72,7 @@ def status(
         )
         jobs = {_name(job): job for job in (*failing["jobs"], *others["jobs"])}
         lost_runs = {name: _lost_run(client, name) for name in map(_name, failing["jobs"])}
+        alarms = [*crontab_lines(client, jobs.values())] if output is Output.TABLE else []
         dated_runs = {
             name: lost_runs.get(name) or _last_run(client, job)
             for name, job in jobs.items()
@@ -96,7 +99,7 @@ def status(
     ]
     data = {"jobs": table, "total": total, "failing": failing["total"]}
     lines = [*_table_lines(table, columns, jobs, lost_runs), ""] if table else []
-    show(data, output, [*lines, summary])
+    show(data, output, [*lines, summary, *alarms])
 
 
 def _name(job: Mapping[str, Any]) -> str:

@@ -44,10 +44,7 @@ INCOMPLETE: Final = {
 _ADMINISTRATORS_KINDS: Final = ("exception", "experiment", "scaler")
 """The kinds in a namespace that its operators do not manage, so their export may lack them."""
 _COMPUTED: Final = {
-    "job": (
-        *SET_BY_CHRONOS,
-        *("recent_runs", "compact", "is_in_git", "is_enabled_by_git", "followed_crontab"),
-    ),
+    "job": (*SET_BY_CHRONOS, "recent_runs", "compact", "is_in_git", "is_enabled_by_git"),
     "calendar": (*READ_ONLY, "closed", "spans", "through", "events", "warnings", "jobs"),
     "query": (*READ_ONLY, "owner", "built_in"),
     "template": (),
@@ -88,6 +85,9 @@ def export(
             try:
                 if kind == "job":
                     found = _jobs(client, namespace, host, compact=compact)
+                    if followed := sum("followed_crontab" in job for job in found):
+                        notes.append(f"not exported: jobs that follow a crontab ({followed})")
+                        found = [job for job in found if "followed_crontab" not in job]
                 else:
                     found = [*list_documents(client, plural, namespace)]
             except ApiError as error:

@@ -16,7 +16,7 @@ from engine.model.jobs.requirements import previous_work, required_work, work_in
 from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
-from engine.model.runs.reason import Reason
+from engine.model.runs.reason import RAN_ELSEWHERE
 from engine.model.runs.work import WorkRecord, latest_index, unscheduled_work
 from engine.state.view import View
 from engine.timing.schedule import Span
@@ -124,7 +124,7 @@ def _as_previous(candidate: Candidate, *, will_run: bool) -> WorkRecord:
 
 
 def _is_selected(work: WorkRecord, request: RepairRequest, *, is_stale: bool) -> bool:
-    if work.cause is Trigger.WORKFLOW or work.reason_code is Reason.OTHER_REGION:
+    if work.cause is Trigger.WORKFLOW or work.reason_code in RAN_ELSEWHERE:
         return False
     if request.mark_wrong:
         return work.outcome is Outcome.SUCCEEDED and work.cause.has_fire_time and not work.is_wrong

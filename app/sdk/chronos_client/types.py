@@ -62,6 +62,8 @@ class AdoptedMachine(TypedDict):
     changed_files: list[str]
     """The crontabs that differ from their copy, if they are not followed."""
     problems: list[LineProblem]
+    alarms: list[str]
+    """The messages of the machine's alarms."""
 
 
 class AdoptedMachines(TypedDict):
@@ -6215,7 +6217,7 @@ class ListedJob(TypedDict):
     is_enabled_by_git: NotRequired[bool]
     """With `compact`, whether a Git sync would enable the job again if it were disabled."""
     followed_crontab: NotRequired[str]
-    """With `compact`, the crontab whose line the job follows, if there is one."""
+    """With `compact`, the followed crontab that has or had the job's line, if there is one."""
 
 
 class Load(TypedDict):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 
 class Reason(StrEnum):
@@ -43,6 +43,10 @@ class Reason(StrEnum):
     def public_code(self) -> str:
         """The `reason_code` in the API, where a cancellation and an edit are both `user`."""
         return (Reason.USER if self in (Reason.CANCELLED, Reason.SUPERSEDED) else self).value
+
+
+RAN_ELSEWHERE: Final = (Reason.OTHER_REGION, Reason.LEFT_TO_CRON)
+"""The reasons of skipped work that was done nevertheless, so that it must not be made up for."""
 
 
 class Obstacle(NamedTuple):

@@ -28,7 +28,7 @@ def start_cron(host):
     (host.root / "cron.py").write_text(CRON)
     (host.root / "ticks").touch()
     line = rf"* * * * * root echo chronos $(date +\%s) | tee -a {host.root}/ticks"
-    (host.root / "etc/crontab").write_text(f"{line}\n")
+    (host.root / "etc/crontab").write_text(f"{line}\n* * * * * root ls /missing\n")
     host.add_unit("cron", f"{sys.executable} {host.root}/cron.py {host.root}/ticks")
 
 
@@ -70,7 +70,7 @@ def test_three_servers_leave_cron_and_return_in_twelve_commands(new_host):  # no
             adopt.replace("mail.example.com:25", f"127.0.0.1:{box.port}") + " --root . --host {}"
         )
         wait_for_runs_by("chronos")
-        wait_for(lambda: len(box.mails) >= len(hosts))
+        wait_for(lambda: box.mails, 150)  # the alert about the failing line
         everywhere(restore + " --root . --host {}")
         wait_for_runs_by("cron")
     time.sleep(3)  # in which a doubled run would start

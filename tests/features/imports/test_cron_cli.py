@@ -175,6 +175,8 @@ def test_pruning_warns_about_copied_lines_and_leaves_followed_ones(adopt, cron, 
     assert (cron("restore").exit_code, (tmp_path / "running").exists()) == (0, True)
     assert cron("adopt", "--follow").exit_code == 0
     assert ("crontabs" in prune(), enabled(run)) == (False, ["digest", "own"])
+    exported = run("config", "export", "--jobs").stdout
+    assert ("name: own" in exported, "digest" in exported) == (True, False)
 
 
 def test_following_begins_only_if_no_line_is_lost(adopt, cron, run, tmp_path, monkeypatch):
@@ -184,6 +186,8 @@ def test_following_begins_only_if_no_line_is_lost(adopt, cron, run, tmp_path, mo
     assert "cron is still in charge" in adopt("--follow", stop="false")
     write(tmp_path / "etc/cron.d/old.sh", "0 3 * * * root /srv/old\n")
     assert "/etc/cron.d/old.sh: is ignored, as by cron" in adopt("--follow")
+    assert "Alarm: /etc/cron.d/old.sh on web1 cannot run" in run("status").output
+    assert "follows its line in /etc/crontab on web1" in run("status", "digest").output
     assert "add --follow" in cron("adopt").output
     run("job", "disable", "digest")
     monkeypatch.setattr(cron_switch, "_now_s", lambda: 59)

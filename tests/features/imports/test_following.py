@@ -1,9 +1,12 @@
 """The jobs of an adopted machine follow its crontabs, or an alarm says that they do not."""
 
+import asyncio
+
 import pytest
 
 from app.features.imports.adoption import sync
 from engine.core.version import VERSION
+from engine.model.jobs.document import job_document
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.adopted_machine import SPOOL, AdoptedMachine
 from tests.kit.door import open_door
@@ -26,13 +29,16 @@ async def test_jobs_have_the_names_that_their_owners_know(machine, tmp_path):
     machine.write("etc/cron.d/certbot", f"{CERTBOT}\n")
     machine.write(SHOP, "@daily root ./manage.py digest\n@hourly root ./manage.py purge\n")
     machine.write(ANN, "#Ansible: nightly dump\n@daily pg_dump a\n@daily ~/bin/sync.sh\n")
+    sites = (f"* * * * * cd /srv/{site} && php artisan schedule:run\n" for site in ("blog", "wiki"))
+    machine.write(BOB, "".join(sites))
     await machine.adopt()
     other = AdoptedMachine(tmp_path / "web2", machine.door, machine.client, "web2")
     other.write("etc/cron.d/certbot", f"{CERTBOT}\n")
     await other.register()
     await other.adopt()
     assert sorted(machine.running()) == [
-        *("ann-nightly-dump", "ann-sync.sh", "certbot", "certbot-web2", "cron.daily"),
+        *("ann-nightly-dump", "ann-sync.sh", "bob-blog-artisan", "bob-wiki-artisan"),
+        *("certbot", "certbot-web2", "cron.daily"),
         *("shop-manage.py-digest", "shop-manage.py-purge"),
     ]
 
@@ -78,10 +84,36 @@ async def test_a_job_that_a_user_has_disabled_stays_disabled(machine):
     machine.write(ANN, "@daily sync a\n")
     await machine.adopt()
     await machine.client.post("/api/v1/jobs/default/ann-sync/disable")
-    for text in ("@daily sync b\n", "", "@daily sync b\n"):
+    for text in ("@hourly sync a\n", "", "@hourly sync a\n"):
         await machine.edit(ANN, text)
     await machine.adopt()
     assert (machine.running(), len(machine.view.jobs())) == ({}, 1)
+    await machine.edit(ANN, "@hourly sync b\n")
+    assert machine.running() == {"ann-sync-2": "@hourly sync b"}
+
+
+async def test_a_removed_line_does_not_return_through_a_document(machine):
+    machine.write(SHOP, "@daily root /srv/a\n")
+    await machine.adopt()
+    client, path = machine.client, "/api/v1/jobs/default/shop"
+    document = job_document(machine.job("shop")) | {"enabled": True}
+    await machine.edit(SHOP, "")
+    for refused in (await client.put(path, json=document), await client.post(f"{path}/enable")):
+        assert "was removed from /etc/cron.d/shop on web1" in refused.text
+    assert (await client.delete(path)).is_success
+    assert "which is followed" in (await client.post("/api/v1/jobs", json=document)).text
+    assert not machine.view.jobs()
+
+
+async def test_machines_with_the_same_lines_are_adopted_at_once(machine, tmp_path):
+    hosts = ("web2", "web3")
+    others = [AdoptedMachine(tmp_path / host, machine.door, machine.client, host) for host in hosts]
+    for each in (machine, *others):
+        each.write("etc/cron.d/certbot", f"{CERTBOT}\n")
+        await each.register()
+    await asyncio.gather(*(each.adopt() for each in (machine, *others)))
+    assert [len(adoption.status.jobs) for adoption in machine.view.adoptions()] == [1, 1, 1]
+    assert len(machine.running()) == 3
 
 
 async def test_retired_jobs_and_their_secrets_are_deleted_in_the_end(machine, monkeypatch):

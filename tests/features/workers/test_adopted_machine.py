@@ -91,7 +91,8 @@ async def test_a_new_line_runs_and_is_mailed_unless_cron_runs_it(machine):
     async with following(machine):
         machine.write("etc/cron.d/tick", f"{variables}* * * * * {USER} {line}\n")
         await until(machine.running)
-        assert (await fire(machine, "tick"))["status"] == "success"
+        ran = await fire(machine, "tick")
+        assert ran["status"] == "success"
         assert (machine.root / "run/crond.reboot").exists()
         with machine.cron(started_s=1):
             left = await fire(machine, "tick")
@@ -99,6 +100,11 @@ async def test_a_new_line_runs_and_is_mailed_unless_cron_runs_it(machine):
             assert [code for code, _ in machine.alarms()] == ["cron_running"]
         assert (left["status"], left["reason_code"]) == ("skipped", "left_to_cron")
         assert machine.view.loss(machine.job("tick").id) is None
+        machine.door.clock.skip(120)
+        selection = {"jobs": ["default/tick"], "which": "all", "since": "3m"}
+        repair = await machine.client.post("/api/v1/repairs?dry_run=true", json=selection)
+        assert ran["scheduled_time"] in repair.raise_for_status().text
+        assert left["scheduled_time"] not in repair.text
         await until(lambda: not machine.alarms())
         (machine.root / "etc/cron.d/tick").unlink()
         await until(lambda: not machine.running())

@@ -26,7 +26,7 @@ from app.features.imports.adoption.schemas import (
     MachineReleased,
 )
 from app.features.imports.adoption.sync import CrontabSync
-from app.features.imports.adoption.watching import can_watch
+from app.features.imports.adoption.watching import adoption_alarms, can_watch
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.clock import rfc3339
@@ -84,6 +84,7 @@ def _document(view: View, adoption: Adoption) -> AdoptedMachine:
         "removed_jobs": removed,
         "changed_files": [*status.changed_files],
         "problems": [*map(_problem_document, status.problems)],
+        "alarms": [alarm.message for alarm in adoption_alarms(view, adoption)],
     }
 
 

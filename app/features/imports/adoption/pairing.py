@@ -35,9 +35,10 @@ def pair_lines(
     active_texts = {_text(line) for line in map(JobLine.of, active.values()) if line}
     pairing.pair_by(lambda line: line.text not in active_texts and line.text, retired)
     pairing.pair_as_an_import(host, active)
-    for key in (_text, _command, _comment):
+    for key in (_text, _command):
         pairing.pair_by(key, active)
         pairing.pair_by(key, retired)
+    pairing.pair_by(_comment, active)
     pairing.pair_by(_program, active)
     return pairing.pairs
 

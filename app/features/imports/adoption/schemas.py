@@ -39,6 +39,8 @@ class AdoptedMachine(ResponseModel):
     changed_files: list[str]
     """The crontabs that differ from their copy, if they are not followed."""
     problems: list[LineProblem]
+    alarms: list[str]
+    """The messages of the machine's alarms."""
 
 
 class AdoptedMachines(ResponseModel):

@@ -27,6 +27,7 @@ from app.features.imports.importers.job_names import JobNames
 from app.features.imports.importers.secrets import secret_names_in
 from app.writes.followed_jobs import LINE_FIELDS, LINE_OPTIONS, LINE_TAGS, line_fields
 from app.writes.gate import Gate
+from app.writes.job_checks import repository_of
 from app.writes.refused import Refused
 from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument, NotReady, OutcomeUnknown, Problem
@@ -48,9 +49,14 @@ RETIRED_MAX: Final = 1_000
 """How long, and up to which number, disabled jobs wait for their lines to return."""
 PROBLEMS_PER_FILE: Final = 10
 CONCURRENT_WRITES: Final = 50
+NAME_TRIES: Final = 5
 _LOCKED: Final = "is new or changed, but /etc/cron.allow or /etc/cron.deny excludes its user"
 
 Action = Literal["new", "changed", "unchanged"]
+
+
+class _NameTaken(NotReady):
+    """Another request has created a job with the name that was chosen for a line."""
 
 
 class SyncedLine(NamedTuple):
@@ -112,10 +118,10 @@ class CrontabSync:
         """
         before = self._adoption.status
         self._lines = await asyncio.to_thread(convert_crontabs, self._machine, self._adoption)
-        pairs = await asyncio.to_thread(self._paired_lines)
         if self._adoption.follows:
-            await self._write_lines(pairs)
+            await self._write_lines_with_free_names()
         else:
+            pairs = await asyncio.to_thread(self._paired_lines)
             self._files = {job.id: _line_of(item).file for item, job in pairs if job}
         for job_id, path in before.jobs.items():
             if self._lines.is_unread(path) and self._view.job(job_id):
@@ -152,10 +158,24 @@ class CrontabSync:
         active, retired = dict[JobId, Document](), dict[JobId, Document]()
         for job in jobs.values():
             if not self._lines.is_unread(status.jobs.get(job.id, "")):
-                group = retired if job.id in status.removed else active
+                # Another command must not inherit that a user has disabled this one.
+                is_off = self._adoption.follows and job.id in status.jobs and not job.enabled
+                group = retired if is_off or job.id in status.removed else active
                 group[job.id] = job_document(job)
         pairs = pair_lines(self._lines.items, self._adoption.host, active, retired)
         return [(item, jobs[job_id] if job_id else None) for item, job_id in pairs]
+
+    async def _write_lines_with_free_names(self) -> None:
+        """Choose the names again if a machine that is synced at the same time takes one."""
+        problems = self._lines.problems
+        for tries_left in reversed(range(NAME_TRIES)):
+            self._files, self._synced, self._lines.problems = {}, [], [*problems]
+            try:
+                await self._write_lines(await asyncio.to_thread(self._paired_lines))
+                break
+            except _NameTaken:
+                if not tries_left:
+                    raise
 
     async def _write_lines(self, pairs: list[tuple[SourceJob, Job | None]]) -> None:
         namespace, host = self._adoption.namespace, self._adoption.host
@@ -197,6 +217,9 @@ class CrontabSync:
         machine = worker.machine if worker else None
         if machine and (reason := machine.refusal(document["dispatch"]["command"])):
             raise InvalidDocument([Problem("", f"the worker {reason}")])
+        if job and self._takes_over and (repository := repository_of(self._view, job)):
+            reason = f"its job {job.name} is managed by the Git repository {repository.name}"
+            raise InvalidDocument([Problem("", reason, "remove its document there first")])
         is_locked = any(file.is_locked and file.path == line.file for file in self._machine.files)
         # At the adoption, cron was running all of these lines.
         if is_locked and not self._takes_over:
@@ -229,7 +252,7 @@ class CrontabSync:
         except Refused:
             await self._gate.proposer.barrier()
             if self._view.job(f"{document['namespace']}/{document['name']}"):
-                raise NotReady(f"the name {document['name']} was just taken; try again") from None
+                raise _NameTaken(f"the name {document['name']} was just taken; try again") from None
             raise
         return job
 
