@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from operator import not_
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
@@ -41,13 +42,18 @@ class Command(Line):
     default."""
     user: Annotated[str, Field(pattern=r"^([A-Za-z_][A-Za-z0-9_.-]{0,63}\$?)?$")] = ""
     """The user to run the command as. Defaults to the user that runs the node or worker."""
-    conditional: bool = False
+    # Release 0.1.4 refuses the next three options, so documents have them only if they are set.
+    conditional: Annotated[bool, Field(exclude_if=not_)] = False
     """Whether a command with as_cron succeeds if it ends silently at a condition: flock -n finds
     its lock taken, a check such as mountpoint fails before &&, or a final grep finds nothing."""
-    sendmail: Annotated[str, Field(pattern=rf"^({RECIPIENT_LIST})?$", max_length=1_000)] = ""
+    sendmail: Annotated[
+        str, Field(pattern=rf"^({RECIPIENT_LIST})?$", max_length=1_000, exclude_if=not_)
+    ] = ""
     """The recipients to whom the worker mails the output with its machine's sendmail, as cron
     does. Without that program, nothing is mailed."""
-    sendmail_on: Literal["output", "failure"] = "output"
+    sendmail_on: Annotated[
+        Literal["output", "failure"], Field(exclude_if=lambda occasion: occasion == "output")
+    ] = "output"
     """Whether sendmail gets all output, or only that of a run whose exit status is not 0."""
     mode: Mode = "host"
     """How the command is isolated. host: not at all, as with cron. sandbox: it sees only the
