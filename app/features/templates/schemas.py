@@ -33,7 +33,7 @@ class Templates(ResponseModel):
     categories: dict[str, int]
 
 
-_Type = Literal["string", "integer", "boolean", "enum", "url", "cron", "duration", "secret"]
+_Type = Literal["string", "integer", "boolean", "enum", "url", "path", "cron", "duration", "secret"]
 _BOUND: Final = "Limit on the value of an integer or duration, or on the length of other text."
 
 
@@ -42,7 +42,8 @@ class TemplateVariable(ResponseModel):
 
     type: NotRequired[Annotated[_Type, Field(default="string")]]
     """Type of the variable. A string has at most 4,096 characters. A url has its trailing slash
-    removed. A secret is a single line and is never displayed.
+    removed. A path is absolute, or relative to the job's code. A secret is a single line and is
+    never displayed.
     """
     title: NotRequired[Annotated[str, Field(default="")]]
     description: NotRequired[Annotated[str, Field(default="")]]

@@ -36,6 +36,7 @@ class VariableType(StrEnum):
     BOOLEAN = "boolean"
     ENUM = "enum"
     URL = "url"
+    PATH = "path"
     CRON = "cron"
     DURATION = "duration"
     SECRET = "secret"  # the name of a type

@@ -47,6 +47,7 @@ _SAMPLE_VALUES: Final[Mapping[VariableType, Any]] = {
     VariableType.INTEGER: 1,
     VariableType.BOOLEAN: True,
     VariableType.URL: "https://example.org",
+    VariableType.PATH: "/srv",
     VariableType.CRON: "@daily",
     VariableType.DURATION: "1m",
     VariableType.SECRET: "x",
