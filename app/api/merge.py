@@ -30,6 +30,21 @@ def merged(target: Any, patch: Any) -> Any:
     return result
 
 
+def merge_patch(before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the merge patch that turns one document into another.
+
+    >>> merge_patch({"a": 1, "b": {"c": 2, "d": 3}}, {"b": {"c": 4, "d": 3}})
+    {'b': {'c': 4}, 'a': None}
+    """
+    patch = {}
+    for name in dict.fromkeys((*after, *before)):
+        old, new = before.get(name), after.get(name)
+        if old != new:
+            are_objects = isinstance(old, Mapping) and isinstance(new, Mapping)
+            patch[name] = merge_patch(before[name], after[name]) if are_objects else new
+    return patch
+
+
 def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
     """Yield the dotted names of the fields in which two documents differ.
 

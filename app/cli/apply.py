@@ -62,6 +62,7 @@ def apply_all(
             f"the node's release lacks these fields, which are left out: {', '.join(removed)}"
         )
     _check_references(entries, results, dry_run=dry_run)
+    _announce_upgrades(results.values())
     changed = [
         index
         for index, row in sorted(results.items())
@@ -71,6 +72,16 @@ def apply_all(
         written = _write(client, [entries[index] for index in changed])
         results |= {changed[position]: result for position, result in written.items()}
     return [results[index] for index in sorted(results)]
+
+
+def _announce_upgrades(results: Iterable[types.AppliedDocument]) -> None:
+    for result in results:
+        if upgrade := result.get("upgrade"):
+            versions = f"from {upgrade['from_version']} to {upgrade['to_version']}"
+            lines = [f"{result['name']}: {upgrade['template']} goes {versions}"]
+            notes = (news for news in upgrade["news"] if news["changes"])
+            lines += [f"  {news['version']}: {news['changes']}" for news in notes]
+            print_notice("\n".join(lines))
 
 
 def outcome(result: types.AppliedDocument, *, dry_run: bool) -> str:

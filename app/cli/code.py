@@ -1,4 +1,4 @@
-"""Replaces the folders that job documents name with their packed code."""
+"""Replaces the folders that jobs and templates name with their packed code."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any, BinaryIO, Final
 
-from app.cli.documents import FileDocument, is_job, job_ref, reference
+from app.cli.documents import FileDocument, can_have_code, is_job, job_ref, reference
 from app.cli.session import print_notice, print_warning
 from app.client.api import ApiClient
 from app.client.code_lock import lock_key, saved_lock_path
@@ -47,7 +47,7 @@ def jobs_by_lock(entries: Sequence[FileDocument]) -> list[tuple[Path, list[FileD
     """Group the jobs that have the same folder and get the same lock."""
     groups: dict[tuple[Path, Hashable], list[FileDocument]] = {}
     for entry in entries:
-        if is_job(entry.document) and isinstance(path := entry.document.get("code"), str):
+        if can_have_code(entry.document) and isinstance(path := entry.document.get("code"), str):
             folder = (entry.folder / Path(path).expanduser()).resolve()
             key = folder, lock_key(folder, commands_in(entry.document))
             groups.setdefault(key, []).append(entry)
@@ -101,7 +101,7 @@ def save_folders(client: ApiClient, jobs: Sequence[dict[str, Any]], parent: Path
             if not folder.exists():
                 parent.mkdir(parents=True, exist_ok=True)
                 with TemporaryFile() as archive, TemporaryDirectory(dir=parent) as scratch:
-                    archive.writelines(client.download(f"{_path(job)}/download", {}))
+                    archive.writelines(client.download(*_download_request(job)))
                     (unpacked := Path(scratch, "code")).mkdir()
                     CodeArchive(archive).unpack(unpacked)
                     unpacked.rename(folder)
@@ -115,13 +115,30 @@ def _path(job: Mapping[str, Any]) -> str:
     return f"/api/v1/jobs/{job_ref(reference(job))}/code"
 
 
+def _download_request(document: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
+    """Return the path and the parameters that download the code of a job or template."""
+    if is_job(document):
+        return f"{_path(document)}/download", {}
+    ref = f"{document.get('category')}/{document.get('name')}"
+    params = {"namespace": document.get("namespace"), "version": document.get("version")}
+    return f"/api/v1/templates/{ref}/code/download", params
+
+
+def _lock_requests(document: Mapping[str, Any]) -> list[tuple[str, dict[str, Any]]]:
+    """Return the requests for the locks that a job or template may have had so far."""
+    if is_job(document):
+        names = filter(None, (document.get("name"), document.get("renamed_from")))
+        return [(f"{_path({**document, 'name': name})}/download", {"name": LOCK}) for name in names]
+    path, params = _download_request(document)
+    return [(path, params | {"file": LOCK, "version": each}) for each in (params["version"], None)]
+
+
 def _locks(client: ApiClient, jobs: Sequence[FileDocument]) -> Iterator[bytes]:
     """Yield the locks of some jobs, as far as they are needed."""
-    for job in (entry.document for entry in jobs):
-        for name in filter(None, (job.get("name"), job.get("renamed_from"))):
-            path = f"{_path(job | {'name': name})}/download"
+    for entry in jobs:
+        for path, params in _lock_requests(entry.document):
             try:
-                yield client.send("GET", path, {"name": LOCK}).content
+                yield client.send("GET", path, params).content
             except ApiError as error:
                 if error.code not in ("NOT_FOUND", "FORBIDDEN"):
                     raise
@@ -129,6 +146,8 @@ def _locks(client: ApiClient, jobs: Sequence[FileDocument]) -> Iterator[bytes]:
 
 def _has(client: ApiClient, entry: FileDocument, digest: str) -> bool:
     """Return whether a job has this code already. Its editor may not be allowed to upload any."""
+    if not is_job(entry.document):
+        return False
     with suppress(ApiError):
         return bool(client.request("GET", _path(entry.document))["digest"] == digest)
     return False

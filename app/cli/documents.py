@@ -35,6 +35,10 @@ def is_job(document: Mapping[str, Any]) -> bool:
     return document.get("kind", "job") in ("job", "workflow")
 
 
+def can_have_code(document: Mapping[str, Any]) -> bool:
+    return is_job(document) or document.get("kind") == "template"
+
+
 def read_files(
     paths: Iterable[Path], namespace: str | None = None, kind: str = ""
 ) -> list[FileDocument]:

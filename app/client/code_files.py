@@ -32,7 +32,7 @@ _PRIVATE_KEY: Final = re.compile(
 _DOCUMENT_SUFFIXES: Final = (".yaml", ".yml", ".json")
 _JOB_FIELDS: Final = [
     re.compile(rb"""^[ \[{-]{0,6}["']?(?:%b)["']?\s*:""" % names, re.MULTILINE)
-    for names in (b"code", b"name", b"command|dispatch|nodes")
+    for names in (b"code", b"name", b"command|dispatch|nodes|template")
 ]
 
 

@@ -5,14 +5,22 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from app.writes.jobs import CheckJobs, FindSecretHolders, JobWrite, StoreCode, refuse_code
+from app.writes.jobs import (
+    CheckJobs,
+    FillTemplate,
+    StoreCode,
+    TemplateSecrets,
+    refuse_code,
+    refuse_template,
+)
 from app.writes.resources import CheckHolds, Confirm
 from engine.core.errors import Problem
 from engine.dispatch.dispatcher import MakeDispatcher
 from engine.dispatch.hooks import DispatchHooks, NoHooks
 from engine.dispatch.protocols.command import ClusterFiles
 from engine.history.readable import Readable
-from engine.model.jobs.job import Document, Job, JobSpec, SecretHolder
+from engine.model.jobs.code import Code
+from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import ValidatedResource
 from engine.model.resource import Resource
 from engine.state.view import View
@@ -26,7 +34,8 @@ class NodeHooks:
     Attributes:
         protocols: dispatcher factories, by protocol name.
         job_checks: validate jobs before they are saved. They may block.
-        secret_holders: determines who has entered the secrets of a job from a template.
+        fill_template: completes a job document that refers to a template. It may block.
+        template_form: returns a job as a document that refers to its template, or None.
         store_code: puts the code of jobs on a majority of the nodes before they are saved.
         cluster_files: returns the node's access to code and files, which it creates on first use.
         make_room: deletes the code and files that are older than the logs that must go. It blocks.
@@ -46,7 +55,8 @@ class NodeHooks:
     def __init__(self) -> None:
         self.protocols: dict[str, MakeDispatcher] = {}
         self.job_checks: list[CheckJobs] = []
-        self.secret_holders: FindSecretHolders = lambda _: None
+        self.fill_template: FillTemplate = refuse_template
+        self.template_form: Callable[[Job], Document | None] = lambda _: None
         self.store_code: StoreCode = refuse_code
         self.cluster_files: Callable[[], ClusterFiles | None] = lambda: None
         self.make_room: Callable[[], None] = lambda: None
@@ -75,11 +85,13 @@ class NodeHooks:
         for check in self.job_checks:
             check(jobs)
 
-    def find_secret_holders(self, write: JobWrite) -> tuple[SecretHolder, ...] | None:
-        return self.secret_holders(write)
+    def fill_template_of(
+        self, document: Mapping[str, Any], stored: Job | None, actor: str
+    ) -> tuple[Document, TemplateSecrets]:
+        return self.fill_template(document, stored, actor)
 
-    async def store_code_of(self, spec: JobSpec, before: JobSpec | None) -> None:
-        await self.store_code(spec, before)
+    async def store_code_of(self, code: Code, namespace: str, source: str) -> None:
+        await self.store_code(code, namespace, source)
 
     def find_cluster_files(self) -> ClusterFiles | None:
         return self.cluster_files()

@@ -232,7 +232,7 @@ class Node:
             is_held=lambda: self._standby.is_held,
             on_forbidden=on_forbidden(replication.attempts.note),
             check_jobs=self._hooks.check_jobs,
-            secret_holders=self._hooks.find_secret_holders,
+            fill_template=self._hooks.fill_template_of,
             store_code=self._hooks.store_code_of,
             confirm=self._hooks.check_resources,
             check_holds=self._hooks.check_holds,

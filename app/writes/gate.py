@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 from app.node.keyring import Keyring
 from app.writes.executions import Executions, FindContexts, FindExecution, FindWork
 from app.writes.fire_times import FireTimes
-from app.writes.jobs import CheckJobs, FindSecretHolders, Jobs, StoreCode, refuse_code
+from app.writes.jobs import CheckJobs, FillTemplate, Jobs, StoreCode, refuse_code, refuse_template
 from app.writes.level import ClusterLevel
 from app.writes.namesakes import FindHistory, FindVersion
 from app.writes.policies import Policies
@@ -71,7 +71,7 @@ class Gate:
         is_held: Callable[[], bool] = lambda: False,
         on_forbidden: OnForbidden = lambda *_: None,
         check_jobs: CheckJobs = lambda _: None,
-        secret_holders: FindSecretHolders = lambda _: None,
+        fill_template: FillTemplate = refuse_template,
         store_code: StoreCode = refuse_code,
         confirm: Confirm = confirm_nothing,
         check_holds: CheckHolds = lambda *_: {},
@@ -96,7 +96,7 @@ class Gate:
             clock,
             defaults or Defaults(),
             check_jobs,
-            secret_holders,
+            fill_template,
             store_code,
         )
         self.versions = Versions(self.jobs, view, find_version, find_history)

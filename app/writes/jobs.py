@@ -21,6 +21,7 @@ from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
 from app.writes.renames import check_not_renamed, with_renamed_dependents
+from app.writes.secret_holders import holders_after, written_credentials
 from app.writes.selectors import scoped_job, warn_about_reach
 from app.writes.timed_edits import TimedEdits
 from engine.core import limits
@@ -32,16 +33,17 @@ from engine.guard.command_edits import runs_commands
 from engine.guard.need import Need
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.code import Code
 from engine.model.jobs.document import Defaults
 from engine.model.jobs.explicit_fields import (
     explicit_field_markers,
     toggles_retry_policy,
     without_defaulted_fields,
 )
-from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
+from engine.model.jobs.job import TEMPLATE_TAG, Document, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.jobs.job_references import creation_order
 from engine.model.jobs.origin import VersionOrigin
-from engine.model.jobs.short_form import lacks_own_schedule
+from engine.model.jobs.short_form import lacks_own_schedule, refers_to_template
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
 from engine.state.messages.jobs import (
@@ -59,25 +61,39 @@ CheckJobs = Callable[[Sequence[tuple[JobSpec, bool]]], None]
 """Function that validates jobs with plugins. Each job is a pair of (spec, enabled)."""
 
 
-class JobWrite(NamedTuple):
-    """A job's new `spec`, with who wrote it and how. `entered` is as in `Jobs.update`."""
+class TemplateSecrets(NamedTuple):
+    """The secrets with which a template was filled in.
 
-    actor: str
-    before: Job | None
-    spec: JobSpec
-    document: Mapping[str, Any]
-    entered: Mapping[str, str] | None = None
+    Attributes:
+        by_variable: the value for `JobSpec.template_secrets`.
+        entered: those that the caller has just given. The others were stored before.
+    """
 
-
-FindSecretHolders = Callable[[JobWrite], tuple[SecretHolder, ...] | None]
-"""Function that returns a job's secret holders if a write changes them. It may block."""
+    by_variable: dict[str, str] | None
+    entered: tuple[str, ...]
 
 
-StoreCode = Callable[[JobSpec, JobSpec | None], Awaitable[None]]
-"""Function that makes a job's code durable, given its new and its stored spec, or raises."""
+FillTemplate = Callable[[Mapping[str, Any], Job | None, str], tuple[Document, TemplateSecrets]]
+"""Function that completes a document with a `template`, given the stored job and the actor.
+
+It may block.
+"""
 
 
-async def refuse_code(spec: JobSpec, before: JobSpec | None) -> None:
+def refuse_template(
+    document: Mapping[str, Any], stored: Job | None, actor: str
+) -> tuple[Document, TemplateSecrets]:
+    raise InvalidDocument([Problem("template", "this node has no templates", "remove it")])
+
+
+StoreCode = Callable[[Code, str, str], Awaitable[None]]
+"""Function that makes code durable in a namespace, or raises.
+
+Its last argument is the namespace that has the code so far.
+"""
+
+
+async def refuse_code(code: Code, namespace: str, source: str) -> None:
     raise InvalidDocument([Problem("code", "this node cannot store code", "remove it")])
 
 
@@ -103,7 +119,7 @@ class Jobs:
         clock: provides the timestamps for dry runs.
         defaults: the values for fields that a job's document omits.
         check: validates jobs with plugins. Do not call it in a thread that others wait for.
-        secret_holders: determines who has entered the secrets of a job from a template.
+        fill_template: completes the documents that refer to a template.
         store_code: is awaited before a version with new code is proposed.
     """
 
@@ -117,7 +133,7 @@ class Jobs:
         clock: Clock,
         defaults: Defaults,
         check: CheckJobs = lambda _: None,
-        secret_holders: FindSecretHolders = lambda _: None,
+        fill_template: FillTemplate = refuse_template,
         store_code: StoreCode = refuse_code,
     ):
         self._proposer = proposer
@@ -130,8 +146,8 @@ class Jobs:
         self.defaults = defaults
         self._parser = JobParser(view, level, defaults)
         self._check = check
-        self._secret_holders = secret_holders
-        self._store_code = store_code
+        self.fill_template = fill_template
+        self.store_code = store_code
 
     async def create(
         self,
@@ -174,10 +190,10 @@ class Jobs:
         if dry_run:
             command = await asyncio.to_thread(create)
             return [self._preview(new, actor) for new in command.jobs]
-        if any(isinstance(document, Mapping) and document.get("code") for document in documents):
-            specs = (new.spec for new in (await asyncio.to_thread(create)).jobs)
-            for spec in {(spec.namespace, spec.code): spec for spec in specs if spec.code}.values():
-                await self._store_code(spec, None)
+        if any(map(_may_have_code, documents)):
+            specs = [new.spec for new in (await asyncio.to_thread(create)).jobs]
+            for code, namespace in {(spec.code, spec.namespace) for spec in specs if spec.code}:
+                await self.store_code(code, namespace, namespace)
         ids = await self._proposer.decide(create, actor, request_id)
         return [known_job(self._view, new) for new in ids]
 
@@ -197,7 +213,7 @@ class Jobs:
         shared: ReplicatedJobData | None = None,
         is_move: bool = False,
         is_restored: bool = False,
-        entered: Mapping[str, str] | None = None,
+        secrets: TemplateSecrets | None = None,
         origin: VersionOrigin | None = None,
     ) -> Job:
         """Replace a job's spec with a new version, or with `dry_run` only preview the result.
@@ -208,9 +224,9 @@ class Jobs:
         rejected. With a `canary`, the current version keeps running beside the new one. `shared` is
         the job's data from other regions. With `is_move`, a schedule that only moves fire times
         neither repeats nor skips the run of the current period. With `is_restored`, the document is
-        a stored version, so a report without a namespace covers all. `entered` has the template
-        values that the user wrote, if the document was filled in with stored secrets. A feature
-        that looks up its versions later gives an `origin` instead of a `comment`.
+        a stored version, so a report without a namespace covers all. `secrets` is given if the
+        caller has filled in a template. A feature that looks up its versions later gives an
+        `origin` instead of a `comment`.
 
         Raises:
             InvalidDocument: the document is invalid.
@@ -218,6 +234,8 @@ class Jobs:
                 policy denies the change.
         """
         job = known_job(self._view, ref)
+        if refers_to_template(document):
+            document, secrets = await asyncio.to_thread(self.fill_template, document, job, actor)
         if shared is not None and "compatibility" not in job.spec.set_by_upgrade:
             document = {"compatibility": [], **document}  # another region omits an empty list
         spec, enabled = self._parser.parse(document, job)
@@ -233,6 +251,9 @@ class Jobs:
             spec = structs.replace(spec, written=shared.written)
         else:
             spec = self._with_written_fields(spec, document, job, said)
+        # Storing the secrets of an earlier release's job by variable is not worth a version.
+        if spec != job.spec or job.spec.template_secrets is not None:
+            spec = self._with_secrets(spec, secrets)
         self._check_key(spec, job.id)
         self._fires.next(spec, job.id)  # raises if the calendar is invalid
         if (spec, enabled) != (job.spec, job.enabled) and not self._was_accepted(request_id):
@@ -254,8 +275,7 @@ class Jobs:
         review = self._review(actor, job, spec, shared, enables=enabled and not job.enabled)
         holders = None
         if job.secret_holders or self._records_holders(job.spec) or self._records_holders(spec):
-            write = JobWrite(actor, job, spec, document, entered)
-            holders = await asyncio.to_thread(self._secret_holders, write)
+            holders = self._secret_holders(actor, job, document, secrets)
 
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
@@ -302,10 +322,28 @@ class Jobs:
                 preview = structs.replace(preview, secret_holders=holders)
             return preview if spec == job.spec else with_review(preview, review, actor)
         if spec.code and (spec.namespace, spec.code) != (job.namespace, job.spec.code):
-            await self._store_code(spec, job.spec)
+            is_moved = spec.code == job.spec.code
+            source = job.namespace if is_moved else spec.namespace
+            await self.store_code(spec.code, spec.namespace, source)
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
+
+    def _with_secrets(self, spec: JobSpec, secrets: TemplateSecrets | None) -> JobSpec:
+        if secrets is None or not self._level.rules.stores_template_secrets:
+            return spec
+        return structs.replace(spec, template_secrets=secrets.by_variable)
+
+    def _secret_holders(
+        self,
+        actor: str,
+        before: Job | None,
+        document: Mapping[str, Any],
+        secrets: TemplateSecrets | None,
+    ) -> tuple[SecretHolder, ...] | None:
+        # A document that was filled in also has stored secrets, which the caller may not know.
+        entered = written_credentials(document) if secrets is None else secrets.entered
+        return holders_after(self._view, actor, before, entered)
 
     def _records_holders(self, spec: JobSpec) -> bool:
         is_template_request = TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)
@@ -445,9 +483,12 @@ class Jobs:
         news, problems, unsaved = dict[int, NewJob](), dict[int, list[Problem]](), dict[str, Job]()
         has_followers = any(map(lacks_own_schedule, documents))
         for position in creation_order(documents) if has_followers else range(len(documents)):
-            document = documents[position]
+            document, secrets = documents[position], None
             try:
+                if refers_to_template(document):
+                    document, secrets = self.fill_template(document, None, actor)
                 spec, enabled = self._parser.parse(document)
+                spec = self._with_secrets(spec, secrets)
                 check_not_renamed(self._view, document)
                 spec = resolved_follower(self._view, spec, document, unsaved=unsaved)
                 if shared:
@@ -469,7 +510,7 @@ class Jobs:
                     next_us = self._fires.next(spec, new.id) if enabled else None
                     new = structs.replace(new, version=restores.version + 1, next_us=next_us)
                 if self._records_holders(spec):
-                    holders = self._secret_holders(JobWrite(actor, None, spec, document))
+                    holders = self._secret_holders(actor, None, document, secrets)
                     new = structs.replace(new, secret_holders=holders)
                 news[position] = new
                 if has_followers:
@@ -552,6 +593,11 @@ class Jobs:
             ping_key=new.ping_key,
         )
         return with_review(job, new.review, actor)
+
+
+def _may_have_code(document: object) -> bool:
+    has_own_code = isinstance(document, Mapping) and bool(document.get("code"))
+    return has_own_code or refers_to_template(document)
 
 
 def _expected_version(job: Job, spec: JobSpec, actor: str, if_version: int | None) -> int | None:

@@ -57,6 +57,7 @@ _FIELD_LEVELS: Final = {
     "inherits_covers": 7,
     "latest_only": 7,
     "code": 7,
+    "template_secrets": 7,
     "goals": 7,
     "compatibility": 7,
 }

@@ -140,6 +140,7 @@ class Rules:
         self.hands_over_commands: Final = level >= 7
         self.has_periods: Final = level >= 7
         self.has_repeatable_jobs: Final = level >= 7
+        self.keeps_used_template_versions: Final = level >= 7
         self.marks_demo_calendars_and_templates: Final = level >= 7
         self.reassigns_runs_by_namespace: Final = level >= 7
         self.records_incident_identities: Final = level >= 7
@@ -151,6 +152,7 @@ class Rules:
         self.shows_behavior_in_documents: Final = level >= 7
         self.splits_cold_logs: Final = level >= 7
         self.stores_files: Final = level >= 7
+        self.stores_template_secrets: Final = level >= 7
         self.watches_crontabs: Final = level >= 7
         self.watches_stale_metrics: Final = level >= 7
         self.deletes_anomalies_of_imports: Final = level >= 7

@@ -25,10 +25,15 @@ _TESTED: Final = "_repository_test"
 """Session state key for the document that was last tested successfully, and its plan."""
 
 
-def repository_form(form: ResourceForm) -> None:
+def catalogue_form(form: ResourceForm) -> None:
+    st.caption("Only the repository's templates are used. Nothing runs until you install one.")
+    repository_form(form, is_catalogue=True)
+
+
+def repository_form(form: ResourceForm, *, is_catalogue: bool = False) -> None:
     url = _standard_url(form.typed("url"))
     servers = _servers(form)
-    _show_fields(form, url, servers)
+    _show_fields(form, url, servers, is_catalogue=is_catalogue)
     document = _document(form, url, servers)
     pressed = form.submit_button(SAVE, TEST)
     if pressed == SAVE:
@@ -44,7 +49,10 @@ def repository_form(form: ResourceForm) -> None:
         show_plan(plan, "form_plan")
 
 
-def _show_fields(form: ResourceForm, url: str, servers: Mapping[str, str]) -> None:
+def _show_fields(
+    form: ResourceForm, url: str, servers: Mapping[str, str], *, is_catalogue: bool
+) -> None:
+    namespace = "default" if is_catalogue else form.console.default_namespace_for("job:create")
     matching = [ref for ref, server in servers.items() if url.startswith(f"{server}/")]
     listed = reference_choices(form.console, "default")
     form.show(
@@ -57,7 +65,7 @@ def _show_fields(form: ResourceForm, url: str, servers: Mapping[str, str]) -> No
             "branch": {},
             "path": {"x-label": "Folder", "x-placeholder": "The whole repository"},
             "namespaces": {
-                "default": [form.console.default_namespace_for("job:create")],
+                "default": [namespace],
                 "x-names": ["namespace"],
             },
             "connection": {
@@ -65,6 +73,7 @@ def _show_fields(form: ResourceForm, url: str, servers: Mapping[str, str]) -> No
                 "default": matching[0] if len(matching) == 1 else "",
             },
             "name": {"default": _name_of(url)},
+            "catalogue": {"x-label": "Only templates", "default": is_catalogue},
         },
         choices=lambda kinds: [*servers] if "connection" in kinds else listed(kinds),
     )

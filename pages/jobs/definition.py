@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
+from app.client.compact_jobs import template_of
 from app.client.documents import SET_BY_CHRONOS
 from app.client.errors import ApiError
 from app.console.session import Console
@@ -86,7 +87,11 @@ def redacted_fields(document: Mapping[str, Any]) -> list[str]:
 
 
 def show_definition(console: Console, job: types.Job) -> None:
-    """Show a job as YAML."""
+    """Show a job as YAML. One from a template is first shown as a reference to that."""
+    template = template_of(console.client, job)
+    if template and not st.toggle("Show the generated job", key="job_whole", bind="query-params"):
+        st.code(write_yaml(template["document"]), language="yaml", wrap_lines=True)
+        return
     document = editable_fields(job)
     if not st.toggle("Show default values", key="job_defaults", bind="query-params"):
         document = _without_defaults(document, _defaults_of(job))

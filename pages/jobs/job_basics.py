@@ -8,14 +8,14 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.widgets.target import has_error, tags_of, tags_text, text_field
-from app.features.templates.marketplace import TAGS
+from engine.model.jobs.job import TEMPLATE_TAGS
 from pages.jobs.job_defaults import needs_attention
 
 
 def basic_fields(draft: Draft) -> dict[str, Any]:
     stored = draft.base
-    internal = {key: value for key, value in stored["tags"].items() if key in TAGS}
-    visible = {key: value for key, value in stored["tags"].items() if key not in TAGS}
+    internal = {key: value for key, value in stored["tags"].items() if key in TEMPLATE_TAGS}
+    visible = {key: value for key, value in stored["tags"].items() if key not in TEMPLATE_TAGS}
     is_notable = needs_attention(draft, ("enabled", "description", "tags"))
     is_open = is_notable or bool(draft.version) or has_error(draft, "namespace")
     with st.expander("Description, tags, namespace and state", expanded=is_open):

@@ -8,19 +8,20 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
+from app.client.compact_jobs import template_of
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import clock, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import section
 from app.console.widgets.live import live
 from app.console.widgets.started_by import started_by
-from app.features.templates.marketplace import TAGS
 from engine.core.english import counted
-from engine.model.jobs.job import TEMPLATE_TAG
+from engine.model.jobs.job import TEMPLATE_TAG, TEMPLATE_TAGS
 from pages.jobs.definition import protocol_of, target_section
 from pages.jobs.dependencies import dependency_links
 from pages.jobs.placement import show_placement
 from pages.jobs.shown_job import ShownJob
+from pages.jobs.template_section import template_section
 from pages.triggers.job_trigger import new_trigger_button
 
 if TYPE_CHECKING:
@@ -41,7 +42,11 @@ def job_facts(console: Console, shown: ShownJob, *, can_run: bool) -> None:
                 st.markdown(plain(job["description"]))
             st.markdown(_tags(job))
             _last_change(console, job)
-        if not shown.workflow:
+        template = template_of(console.client, job)
+        if template:
+            template_section(console, template)
+        has_generated_script = template is not None and protocol_of(job) in ("command", "ssh")
+        if not (shown.workflow or has_generated_script):
             target_section(console, job)
     with upcoming:
         live("job_next", partial(_next_runs, console, job, can_run=can_run), events=shown.events)
@@ -63,7 +68,7 @@ def _tags(job: types.Job) -> str:
     badges += [
         status_badge(f"{key}:{value}", "gray")
         for key, value in job["tags"].items()
-        if key not in TAGS
+        if key not in TEMPLATE_TAGS
     ]
     if template := job["tags"].get(TEMPLATE_TAG):
         badges.append(status_badge(template, "violet"))

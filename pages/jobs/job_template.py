@@ -13,9 +13,15 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.features.templates.calls import publish_yaml
-from app.features.templates.marketplace import TAGS
 from app.formats.document import write_yaml
-from engine.model.credentials.redaction import HIDDEN, Change, map_url_secrets, redacted_body
+from engine.model.credentials.redaction import (
+    HIDDEN,
+    Change,
+    is_secret_reference,
+    map_url_secrets,
+    redacted_body,
+)
+from engine.model.jobs.job import TEMPLATE_TAGS
 from engine.model.templates.template import CATEGORIES
 from engine.model.templates.template_rendering import PLACEHOLDER
 from engine.model.validation.texts import map_texts
@@ -23,6 +29,8 @@ from pages.jobs.new_job import restored_document
 
 _NAME_MAX: Final = 64
 _VARIABLE_MAX: Final = 36
+_ENVIRONMENT_MAX: Final = 30
+_DEFAULT_MAX: Final = 1_000
 
 
 @st.dialog("Save as template", width="medium")
@@ -30,8 +38,9 @@ def template_dialog(console: Console, job: Mapping[str, Any]) -> None:
     """Publish the job, as it was when the dialog opened, in its namespace."""
     st.caption(
         f"Publishes version {job['version']} of {plain(job['name'])} in the marketplace of the "
-        f"namespace {plain(job['namespace'])}. The template asks for the schedule and for the "
-        "credentials of HTTP requests. Check the YAML for any others, such as in a command."
+        f"namespace {plain(job['namespace'])}. The template brings the job's code, and asks for "
+        "the schedule, a command's environment variables and the credentials of HTTP requests. "
+        "Check the YAML for any other credentials."
     )
     title = st.text_input("Title", job["name"])
     left, right = st.columns(2)
@@ -53,11 +62,11 @@ def template_dialog(console: Console, job: Mapping[str, Any]) -> None:
 
 
 def template_body(job: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the `variables` and `job` of a template that creates jobs like this one."""
+    """Return the `variables`, `code` and `job` of a template that creates jobs like this one."""
     document = restored_document(job)
     for name in ("name", "namespace", "enabled", "tags"):
         document.pop(name, None)
-    if tags := {key: value for key, value in job["tags"].items() if key not in TAGS}:
+    if tags := {key: value for key, value in job["tags"].items() if key not in TEMPLATE_TAGS}:
         document["tags"] = tags
     taken = PLACEHOLDER.findall(str(document))
     variables: dict[str, Any] = {}
@@ -86,7 +95,22 @@ def template_body(job: Mapping[str, Any]) -> dict[str, Any]:
         if isinstance(text, str) and (body := redacted_body(text)) != text:
             request["body"] = _body_with_variables(body, secret)
         request.update(map_texts(request, secret, "webhook"))
-    return {"variables": variables, "job": document}
+    command = document.get("dispatch", {}).get("command", {})
+    for name, text in [*command.get("env", {}).items()][:_ENVIRONMENT_MAX]:
+        if variable := _environment_variable(name, text):
+            command["env"][name] = declare(_slug(name, "_")[:_VARIABLE_MAX], variable)
+    code = {"code": document.pop("code")} if "code" in document else {}
+    return {"variables": variables, **code, "job": document}
+
+
+def _environment_variable(name: str, text: str) -> dict[str, Any] | None:
+    """Return the variable that asks for an environment variable, or None if it stays as it is."""
+    if is_secret_reference(text):  # another namespace has other secrets
+        return {"type": "secret", "title": name, "required": True, "example": text}
+    is_computed = "{" in text
+    if name == "PATH" or is_computed or not name[:1].isalpha() or len(text) > _DEFAULT_MAX:
+        return None
+    return {"title": name, "default": text}
 
 
 def _body_with_variables(body: str, secret: Change) -> Any:

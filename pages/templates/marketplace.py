@@ -11,11 +11,14 @@ from app.console.page import Page
 from app.console.panel import Content, Element, element, panel, parts
 from app.console.session import Console
 from app.console.table import Link
+from app.console.widgets.format import plain
 from app.console.widgets.layout import header
+from app.console.widgets.resource_form import new_resource_button
 from app.console.widgets.upload import uploaded_text
 from app.features.templates.calls import UNCONFIRMED, publish_yaml
 from app.features.templates.everyday_words import everyday_words
-from engine.model.templates.template import FEATURED
+from engine.model.templates.template import FEATURED, SHARED
+from pages.gitops.repository_form import catalogue_form
 from pages.templates.icons import template_icon
 from pages.templates.installed import installed_jobs
 
@@ -38,17 +41,33 @@ CATEGORY_LABELS = {
 }
 SEARCH, CATEGORY, TAG, VIEW = "market_q", "market_category", "market_tag", "market_view"
 INSTALLED = "Installed"
+OWN = "published"
 
 
 def render(console: Console) -> None:
     with header("Marketplace", "Create jobs from ready-made templates."):
         if console.may("template:create") and st.button("Publish template"):
             _publish(console)
+        new_resource_button(console, "repository", "Add catalogue", catalogue_form)
+    _failing_catalogues(console)
     is_installed = st.query_params.get(VIEW) == INSTALLED
     category, tag = (st.query_params.get(name, "").strip() for name in (CATEGORY, TAG))
     category = category if category in CATEGORY_LABELS else ""
     content = installed_jobs(console) if is_installed else _templates(console, category, tag)
     panel(_filters(INSTALLED if is_installed else category, tag), *content, key="marketplace")
+
+
+def _failing_catalogues(console: Console) -> None:
+    """Warn administrators, who alone can read repositories, that the list may be incomplete."""
+    if not console.may("admin:cluster"):
+        return
+    for repository in console.client.repositories.list():
+        if repository.get("catalogue") and repository.get("enabled"):
+            name = repository["name"]
+            if error := console.client.repositories.status(name)["error"]:
+                st.warning(
+                    plain(f"The catalogue {name} has a problem: {error}"), icon=":material/warning:"
+                )
 
 
 def _filters(selected: str, tag: str) -> Element:
@@ -70,14 +89,22 @@ def _filters(selected: str, tag: str) -> Element:
 
 
 def _templates(console: Console, category: str, tag: str) -> list[Content]:
-    """Return the cards in sections: the common jobs first, and the unconfirmed ones last."""
+    """Return the cards in sections: published ones first, and unconfirmed ones last."""
     listed = console.client.templates.list(category=category or None, tag=tag or None)["templates"]
-    titles = {FEATURED: "Common cron jobs", **CATEGORY_LABELS, UNCONFIRMED: "Unconfirmed"}
+    titles = {
+        OWN: "From your teams and catalogues",
+        FEATURED: "Common cron jobs",
+        **CATEGORY_LABELS,
+        UNCONFIRMED: "Unconfirmed",
+    }
     sections: dict[str, list[Element]] = {name: [] for name in titles}
     for template in listed:
-        if not console.namespace or template["namespace"] in (None, console.namespace):
+        if not console.namespace or template["namespace"] in (None, SHARED, console.namespace):
             special = (name for name in (UNCONFIRMED, FEATURED) if name in template["tags"])
-            sections[next(special, template["category"])].append(_card(template))
+            name = next(special, template["category"])
+            if template["namespace"] and name != UNCONFIRMED:
+                name = OWN
+            sections[name].append(_card(template))
     captions = {UNCONFIRMED: "These could not be confirmed against their vendors' documentation."}
     return [
         *(

@@ -24,9 +24,10 @@ from app.features.templates.calls import (
     export_yaml,
     split_ref,
 )
-from app.features.templates.marketplace import VERSION_TAG
 from app.formats.document import write_yaml
 from engine.core.english import counted
+from engine.model.jobs.job import VERSION_TAG
+from engine.model.templates.template import SHARED
 from pages.jobs.definition import open_editor
 from pages.templates.changes import show_changes
 from pages.templates.variables import Form
@@ -67,11 +68,11 @@ def _new_job(console: Console) -> None:
         console.link("All templates", "marketplace")
         return
     draft = draft_of(f"template_{namespace}_{ref}", template)
-    origin = "built in" if template["built_in"] else f"user-defined in {template['namespace']}"
+    origin = "built in" if template["built_in"] else f"published in {template['namespace']}"
     caption = f"{template['category']} · version {template['version']} · {origin}"
     marketplace = "Marketplace", partial(console.go, "marketplace")
     with header(template["title"], caption, parent=marketplace):
-        install = console.may("job:create", template["namespace"] or "") and st.button(
+        install = console.may("job:create", _own_namespace(template) or "") and st.button(
             "Install",
             type="primary",
             shortcut="Ctrl+Enter",
@@ -88,7 +89,6 @@ def _new_job(console: Console) -> None:
             form.show_fields(template["variables"])
         _versions_and_export(console, template, ref, namespace)
     request["values"] = form.values
-    request["namespace"] = namespace or request["namespace"]
     with right:
         _requirements(console, template, request)
         _preview(console, ref, request, form, pressed=install)
@@ -226,11 +226,16 @@ def _show_errors(error: ApiError, form: Form, *, pressed: bool) -> None:
         st.error(plain(error.message), icon=":material/error:")
 
 
+def _own_namespace(template: types.TemplateDetail) -> str | None:
+    """Return the only namespace that can install a template, or None if all can."""
+    return None if template["namespace"] == SHARED else template["namespace"]
+
+
 def _job_identity(
     console: Console, template: types.TemplateDetail, draft: Draft, form: Form
 ) -> types.TemplateRequest:
-    """Ask for the new job's name and namespace. A user-defined template fixes the namespace."""
-    template_namespace = template["namespace"]
+    """Ask for the new job's name and namespace. A team's template fixes the namespace."""
+    template_namespace = _own_namespace(template)
     default = console.default_namespace_for("job:create")
     with section("Job", key="place"):
         row = st.columns([2, 1])
@@ -278,7 +283,11 @@ def _preview(
             )
         st.markdown(f"**{plain(preview['words'])}**")
         _next_runs(fire_times(preview["next"][:NEXT_RUNS_SHOWN], job["timezone"], console.zone))
-        _request(job)
+        if job.get("webhook") or not preview.get("document"):
+            _request(job)
+        if document := preview.get("document"):
+            st.caption("The same job as a document, for chronosctl apply or Git sync:")
+            st.code(write_yaml(document), language="yaml", wrap_lines=True)
     with st.expander("Full job definition"):
         st.code(json.dumps(job, indent=2), language="json")
 
@@ -353,6 +362,15 @@ def _versions_and_export(
                 icon=":material/ios_share:",
                 key="template_export",
             )
+            if "code" in template:
+                path = f"/api/v1/templates/{ref}/code/download"
+                st.download_button(
+                    "Download code",
+                    lambda: b"".join(console.client.download(path, {"namespace": namespace})),
+                    f"{template['name']}.tar",
+                    icon=":material/download:",
+                    key="template_code",
+                )
             if (
                 not template["built_in"]
                 and console.may("template:delete", template["namespace"] or "")

@@ -162,7 +162,7 @@ class Door:
             keyring=self.keyring,
             on_forbidden=on_forbidden(self.attempts.note),
             check_jobs=hooks.check_jobs,
-            secret_holders=hooks.find_secret_holders,
+            fill_template=hooks.fill_template_of,
             store_code=hooks.store_code_of,
             confirm=hooks.check_resources,
             check_holds=hooks.check_holds,

@@ -10,11 +10,12 @@ from urllib.parse import parse_qsl, urlsplit
 from hypothesis import given
 from hypothesis import strategies as st
 
+from app.features.templates.inference import infer_values
 from app.features.templates.upgrade import merge
 from engine.core.errors import InvalidDocument
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import parse_template, validate_template_values
-from engine.model.templates.template_rendering import recover_values, render_template
+from engine.model.templates.template_rendering import render_template
 
 leaves = st.one_of(st.none(), st.booleans(), st.integers(0, 3), st.sampled_from(["", "a", "b"]))
 keys = st.sampled_from(["name", "url", "tags", "X-Team"])
@@ -128,7 +129,7 @@ def test_rendering_preserves_each_value(given_values: dict[str, Any]) -> None:
 @given(values)
 def test_values_can_be_recovered_from_a_rendered_template(given_values: dict[str, Any]) -> None:
     document = render_template(TEMPLATE, validate_template_values(TEMPLATE, given_values))
-    recovered = recover_values(TEMPLATE, document)
+    recovered = infer_values(TEMPLATE, document)
     assert recovered["secret"] == given_values["secret"]
     assert recovered["word"] == given_values["word"]
     assert int(recovered["number"]) == given_values["number"]

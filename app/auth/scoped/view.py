@@ -47,7 +47,7 @@ from engine.model.runs.redrive import Redrive
 from engine.model.runs.repair import Repair
 from engine.model.runs.work import WorkRecord
 from engine.model.saved_query import SavedQuery
-from engine.model.templates.template import PublishedTemplate
+from engine.model.templates.template import SHARED, PublishedTemplate
 from engine.model.trial import Trial
 from engine.state.caps import ReachedLimit
 from engine.state.flow_progress import Progress
@@ -298,7 +298,7 @@ class VisibleView(View):
         return [
             versions
             for versions in self._unscoped.templates()
-            if versions[0].namespace in self._visibility.jobs
+            if versions[0].namespace == SHARED or versions[0].namespace in self._visibility.jobs
         ]
 
     def saved_queries(self) -> list[SavedQuery]:

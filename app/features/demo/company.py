@@ -11,7 +11,7 @@ from typing import Final
 from analytics.demo import facts
 from analytics.demo.generator import current_duration_s
 from app.features.demo.ownership import NOTE
-from app.features.templates.marketplace import job_from_template
+from app.features.templates.instances import job_from_template
 from app.formats.definitions import read_yaml
 from app.formats.document import parse
 from app.writes.resources import new_bin_key

@@ -128,11 +128,16 @@ async def download_code(
 ) -> Response:
     """Download a job's code, or one of its files."""
     code = await _existing_code(request, ref, version)
+    return await code_response(request, code.content, code.path, name)
+
+
+async def code_response(request: Request, content: ContentId, path: Path, name: str) -> Response:
+    """Return the archive at `path` as a download, or only its file with this `name`."""
     if not name:
-        return download(request, code.content, f"code-{code.content.digest[:12]}.tar")
+        return download(request, content, f"code-{content.digest[:12]}.tar")
 
     def read() -> bytes:
-        with open_archive(code.path) as archive:
+        with open_archive(path) as archive:
             if name not in archive.members:
                 raise not_found("file", name, "list the code to see its files")
             return archive.read(name)

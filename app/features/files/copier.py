@@ -15,13 +15,15 @@ from typing import Final
 import msgspec
 import structlog
 
+from app.features.files.references import code_of_templates
 from app.node.context import NodeContext
 from app.node.peers import request_peer, stream_from_peer
 from engine.core.errors import ChronosError, CorruptData, InvalidDocument, NotReady, Problem
 from engine.core.lazy_imports import httpx
 from engine.files.code_archive import open_archive
 from engine.files.store import CHUNK_BYTES, Area, ContentId, chunks_of
-from engine.model.jobs.job import JobSpec
+from engine.model.jobs.code import Code
+from engine.model.templates.template import SHARED
 
 log = structlog.get_logger(__name__)
 
@@ -123,17 +125,18 @@ class ContentCopier:
             return False
         return True
 
-    async def store_code(self, spec: JobSpec, before: JobSpec | None) -> None:
-        """Put a job's code on a majority of the nodes. A job that moves takes its code along.
+    async def store_code(self, code: Code, namespace: str, source_namespace: str) -> None:
+        """Put code on a majority of the nodes. A job that moves takes its code along.
 
         Raises:
             InvalidDocument: no node has the code, or it is not a valid archive.
             NotReady: too few nodes could store it.
         """
-        assert spec.code is not None
-        content = ContentId(Area.CODE, spec.namespace, spec.code.digest)
-        is_moved = before is not None and before.code == spec.code
-        source = content._replace(namespace=before.namespace) if before and is_moved else content
+        content = ContentId(Area.CODE, namespace, code.digest)
+        source = content._replace(namespace=source_namespace)
+        shared = content._replace(namespace=SHARED)
+        if shared in code_of_templates(self._node.view):  # every namespace may install it
+            source = shared
         try:
             await self.fetch(source)
             await asyncio.to_thread(self._check_and_renew, source, content)

@@ -43,11 +43,21 @@ def code_of(jobs: Iterable[Job | None]) -> set[ContentId]:
     }
 
 
+def code_of_templates(view: View) -> set[ContentId]:
+    return {
+        ContentId(Area.CODE, template.namespace, template.code)
+        for versions in view.templates()
+        for template in versions
+        if template.code
+    }
+
+
 def current_code(view: View) -> set[ContentId]:
-    """Return the code that can still run: of current jobs, of canaries, and of open runs."""
+    """Return the code that can still run: of current jobs, canaries, open runs and templates."""
     jobs = [job for job in view.jobs() if job.spec.code or view.canary(job.id)]
     stable = map(view.requested_version, jobs)
-    return code_of([*jobs, *stable, *map(view.sent_by, view.open_executions())])
+    running = map(view.sent_by, view.open_executions())
+    return code_of([*jobs, *stable, *running]) | code_of_templates(view)
 
 
 def code_of_runs(history: Readable) -> set[ContentId]:

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from app.node.context import NodeContext
     from engine.dispatch.protocols.command import ClusterFiles
-    from engine.model.jobs.job import JobSpec
+    from engine.model.jobs.code import Code
 
 
 def setup(node: NodeContext) -> None:
-    async def store_code(spec: JobSpec, before: JobSpec | None) -> None:
+    async def store_code(code: Code, namespace: str, source: str) -> None:
         from app.features.files.copier import ContentCopier
 
-        await node.get(ContentCopier).store_code(spec, before)
+        await node.get(ContentCopier).store_code(code, namespace, source)
 
     def cluster_files() -> ClusterFiles:
         from app.features.files.node_files import NodeFiles

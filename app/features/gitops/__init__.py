@@ -5,7 +5,7 @@ import re
 from app.feature import Command, Feature, Routes, Service, any_resource
 
 FEATURE = Feature(
-    requires=("costs", "notifications"),
+    requires=("costs", "notifications", "templates"),
     routes=(
         Routes("api:router", under=("/api/v1/repositories/-", "/api/v1/repositories/*/-")),
         Routes("api:hooks", under=("/hooks",)),

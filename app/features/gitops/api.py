@@ -19,7 +19,7 @@ from app.api.status import StatusRouter, each
 from app.features.gitops.comment import describe_run_count_change, summary
 from app.features.gitops.drift import Drift
 from app.features.gitops.errors import describe_ignored
-from app.features.gitops.plan import drifted
+from app.features.gitops.plan import drifted, templates_of
 from app.features.gitops.preview import CREATED, REMOVED, UPDATED, Preview
 from app.features.gitops.schemas import (
     Promote,
@@ -82,6 +82,8 @@ def _status_document(services: Services, repository: Resource) -> RepositoryStat
     else:
         state = "synced" if synced.commit else "new"
     changed = drifted(services.view, synced.things)
+    published = templates_of(services.view, repository.name)
+    templates = {(each.namespace, each.category, each.name) for each in published}
     drift = Drift(services.view, services.history)
     return {
         "repository": repository.name,
@@ -90,7 +92,7 @@ def _status_document(services: Services, repository: Resource) -> RepositoryStat
         "synced_at": rfc3339(synced.synced_us or None),
         "tried": synced.tried,
         "error": error,
-        "resources": len(synced.things),
+        "resources": len(synced.things) + len(templates),
         "removing": list(synced.removing),
         "ignored": describe_ignored(ignored_paths(synced.ignored))[:IGNORED_SHOWN],
         "warnings": stored_warnings(synced.ignored),

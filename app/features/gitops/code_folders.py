@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable
 from hashlib import sha256
 from pathlib import PurePosixPath
 
+from app.features.gitops.documents import TEMPLATE
 from app.features.gitops.git import Git
 from app.features.gitops.messages import CodeFolder, RepositoryEntry
 from engine.files.names import IGNORE_FILES, name_problem
@@ -41,7 +42,8 @@ def attach_code_folders(git: Git, tree: str, entries: Iterable[RepositoryEntry])
 
 def _folder_of(entry: RepositoryEntry) -> str | None:
     document = entry.document or {}
-    if document.get("kind") not in ("job", "workflow") or not isinstance(document.get("code"), str):
+    can_have_code = document.get("kind") in ("job", "workflow", TEMPLATE)
+    if not can_have_code or not isinstance(document.get("code"), str):
         return None
     path = posixpath.normpath(posixpath.join(posixpath.dirname(entry.path), document["code"]))
     return "" if path == "." else path

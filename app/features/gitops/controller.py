@@ -24,6 +24,7 @@ from app.features.gitops.plan import (
 )
 from app.features.gitops.removal import remove
 from app.features.gitops.sync_warnings import with_warnings
+from app.features.gitops.templates import TemplateSync
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from app.writes.renames import job_for
@@ -48,6 +49,8 @@ log = structlog.get_logger(__name__)
 POLL_INTERVAL_S: Final = 1.0
 MAX_CONCURRENT_UPDATES: Final = 50
 """Maximum number of job updates that wait for the Raft log at the same time."""
+MAX_CONCURRENT_CATALOGUES: Final = 2
+"""Each needs a process, or a thread for as long as its server does not respond."""
 CREATE_BATCH_SIZE: Final = 5_000
 FROM_GIT: Final = "from Git"
 
@@ -90,18 +93,34 @@ class GitOpsController:
     async def run(self) -> None:
         """Sync every active repository whenever it is due, until cancelled."""
         self._last_checked.clear()
-        while True:
-            for repository in self._store.view.resources(REPOSITORY):
-                try:
-                    if self._store.view.is_active(repository):
-                        await self._sync_if_due(repository)
-                except (NotReady, OutcomeUnknown) as error:
-                    log.warning(
-                        "sync status not recorded", repository=repository.name, error=str(error)
-                    )
-                except Exception as error:
-                    report_item_failure("repository", repository.name, error)
-            await asyncio.sleep(POLL_INTERVAL_S)
+        # Catalogues are on other people's servers, which must not hold up the team's own syncs.
+        catalogues: dict[str, asyncio.Task[None]] = {}
+        at_once = asyncio.Semaphore(MAX_CONCURRENT_CATALOGUES)
+
+        async def sync_catalogue(repository: Resource) -> None:
+            async with at_once:
+                await self._sync_contained(repository)
+
+        async with asyncio.TaskGroup() as tasks:
+            while True:
+                catalogues = {name: task for name, task in catalogues.items() if not task.done()}
+                for repository in self._store.view.resources(REPOSITORY):
+                    if repository.name in catalogues:
+                        continue  # its last sync has not ended
+                    if repository.body.get("catalogue"):
+                        catalogues[repository.name] = tasks.create_task(sync_catalogue(repository))
+                    else:
+                        await self._sync_contained(repository)
+                await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def _sync_contained(self, repository: Resource) -> None:
+        try:
+            if self._store.view.is_active(repository):
+                await self._sync_if_due(repository)
+        except (NotReady, OutcomeUnknown) as error:
+            log.warning("sync status not recorded", repository=repository.name, error=str(error))
+        except Exception as error:
+            report_item_failure("repository", repository.name, error)
 
     async def _sync_if_due(self, repository: Resource) -> None:
         try:
@@ -168,7 +187,7 @@ class GitOpsController:
         ):
             return
         view, reverted = self._store.view, frozenset(lost)
-        digests = await asyncio.to_thread(known_files, view, synced, reverted)
+        digests = await asyncio.to_thread(known_files, view, repository.name, synced, reverted)
         commit, contents = await self._fetcher.read(structs.replace(fetch_request, digests=digests))
         plan = await asyncio.to_thread(
             plan_sync, view, repository.name, synced, commit, contents, reverted
@@ -181,14 +200,18 @@ class GitOpsController:
         packer = CodePacker(view, self._fetcher.folder, fetch_request, actor, self._contents)
         unpacked = await packer.pack(plan)
         kept_now, errors = dict(plan.moved), list[Exception]()
+        templates = TemplateSync(self._gate, plan, actor, is_catalogue=spec.catalogue)
+        await templates.check(packer)
         try:
+            await templates.publish()
             await self._apply(repository, spec, plan, kept_now)
             if not unpacked:  # a job that seems removed may be renamed by one of those
                 await remove(view, self._gate, plan.deleted, actor, FROM_GIT)
+            await templates.withdraw_removed()
         except (ChronosError, ExceptionGroup) as error:
             errors.append(error)
-        if unpacked:
-            errors.insert(0, InvalidDocument(unpacked))
+        if problems := [*templates.problems, *unpacked]:
+            errors.insert(0, InvalidDocument(problems))
         if errors:
             message = "; ".join(map(describe_sync_error, errors))
             if (message, commit) != (synced.fault, synced.tried) or any(

@@ -11,6 +11,7 @@ from engine.core.errors import Problem
 SYMLINK: Final = "the file is a symbolic link, which Git sync does not follow"
 KUBERNETES: Final = "it has a document with an apiVersion"
 NO_KIND: Final = "it has a document without a kind"
+TEMPLATE: Final = "template"
 PART_OF_CODE: Final = "it is part of a job's code"
 _KIND: Final = re.compile(r"""\b[Kk]ind["']?\s*:\s*["']?([\w-]+)""")
 
@@ -28,6 +29,23 @@ def may_have_documents(data: bytes) -> bool:
         and _has_field(text, "schedule|code")
         and _has_field(text, "command|webhook|dispatch|nodes")
     )
+
+
+def may_have_template(data: bytes) -> bool:
+    """Return whether a file seems to have a template, without parsing it."""
+    text = _loose_text(data)
+    return TEMPLATE in _KIND.findall(text) or (
+        _has_field(text, "category") and _has_field(text, "job")
+    )
+
+
+def is_template(document: object) -> bool:
+    """Return whether a document is a template. One that `template export` prints has no kind."""
+    if not isinstance(document, dict) or "apiVersion" in document:
+        return False
+    if "kind" in document:
+        return bool(document["kind"] == TEMPLATE)
+    return {"category", "job"} <= document.keys()
 
 
 def may_name_code(data: bytes) -> bool:
@@ -72,6 +90,8 @@ def reason_to_ignore(document: object, path: str) -> Problem | None:
         return Problem(path, KUBERNETES)
     if "kind" in document:
         return None
+    if is_template(document):
+        return Problem(path, "it has a template without a kind", "add kind: template")
     if _resembles_ours(document):
         reason = f"{document.get('name', 'a document')!s:.100} has no kind"
         return Problem(path, reason, "add the kind in lower case, such as kind: job")
@@ -83,7 +103,9 @@ def _resembles_ours(document: object) -> bool:
         return False
     kinds = (value for key, value in document.items() if key.lower() == "kind")
     has_code = {"name", "code", "command"} <= document.keys()
-    return _resembles_job(document) or has_code or any(map(_is_our_kind, kinds))
+    has_template = {"name", "version"} <= document.keys() and "/" in str(document.get("template"))
+    is_job = _resembles_job(document) or has_code or has_template
+    return is_job or any(map(_is_our_kind, kinds))
 
 
 def _resembles_job(document: object) -> bool:
@@ -95,7 +117,7 @@ def _resembles_job(document: object) -> bool:
 def _is_our_kind(kind: object) -> bool:
     if not isinstance(kind, str) or not kind.islower():
         return False
-    if kind in ("job", "workflow"):
+    if kind in ("job", "workflow", TEMPLATE):
         return True
     # Imported late, because a process is started for every commit and seldom gets here.
     from engine.model.kinds import KINDS

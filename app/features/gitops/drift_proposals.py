@@ -17,7 +17,7 @@ from app.features.gitops.forges import Forge
 from app.features.gitops.git import open_repository
 from app.features.gitops.messages import Checkout
 from app.features.gitops.plan import drifted, is_switched, live_resource, version_of
-from app.features.gitops.rewriting import rewrite_document
+from app.features.gitops.rewriting import TemplateForm, rewrite_document
 from app.formats.document import parse
 from app.formats.pipeline_source import PIPELINE_SUFFIX
 from app.formats.text import decode
@@ -49,10 +49,18 @@ class DriftProposer:
         fetcher: provides access to the repositories.
     """
 
-    def __init__(self, view: View, drift: Drift, defaults: Defaults, fetcher: Fetcher):
+    def __init__(
+        self,
+        view: View,
+        drift: Drift,
+        defaults: Defaults,
+        fetcher: Fetcher,
+        template_form: TemplateForm = lambda _: None,
+    ):
         self._view = view
         self._drift = drift
         self._defaults = defaults
+        self._template_form = template_form
         self._fetcher = fetcher
         self._proposed_markers: dict[str, str] = {}
         self._done: dict[str, str] = {}
@@ -126,7 +134,13 @@ class DriftProposer:
         live = {key: live_resource(self._view, key) for key in lost}
         by_location = {location_of(record.digest): live[key] for key, record in lost.items()}
         refused = await asyncio.to_thread(
-            push_cluster_changes, self._fetcher.folder, checkout, by_location, self._defaults, ref
+            push_cluster_changes,
+            self._fetcher.folder,
+            checkout,
+            by_location,
+            self._defaults,
+            ref,
+            self._template_form,
         )
         if refused is None:
             return []
@@ -160,7 +174,12 @@ def _value(value: Any) -> str:
 
 
 def push_cluster_changes(
-    folder: Path, asked: Checkout, wanted: Mapping[str, Live], defaults: Defaults, ref: str
+    folder: Path,
+    asked: Checkout,
+    wanted: Mapping[str, Live],
+    defaults: Defaults,
+    ref: str,
+    template_form: TemplateForm = lambda _: None,
 ) -> dict[str, str] | None:
     """Push a branch, based on the synced one, whose documents match the cluster.
 
@@ -169,6 +188,7 @@ def push_cluster_changes(
         asked: the repository.
         wanted: the live job or resource for each document digest, or None if it was deleted.
         defaults: the values for fields that a job's document omits.
+        template_form: writes a job whose document refers to a template.
         ref: the branch to push.
 
     Returns:
@@ -195,7 +215,8 @@ def push_cluster_changes(
                 digest = f"{affected[path]}.{number}"
                 if digest in wanted:
                     try:
-                        text = rewrite_document(text, document, wanted[digest], defaults)
+                        live = wanted[digest]
+                        text = rewrite_document(text, document, live, defaults, template_form)
                     except InvalidDocument as error:
                         refused[digest] = str(error)
             if text != before:

@@ -10,8 +10,10 @@ from typing import Any, Final
 from app.features.gitops.messages import Checkout, RepositoryEntry
 from app.features.gitops.reading import head_of
 from app.node.worker_process import WorkerProcess
+from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.egress import Egress
 from engine.model.connection import Connection
+from engine.model.credentials.host_keys import read_host_keys
 from engine.model.credentials.hosts import host_port_of
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.targets.server import WEB
@@ -42,7 +44,10 @@ class Fetcher:
         if spec.connection:
             server, route = await self._egress.open(spec.connection)
             url = server.url.rstrip("/") + spec.url
-            options = {"key": server.private_key, "known_hosts": server.host_keys}
+            options = {
+                "key": server.private_key,
+                "known_hosts": _known_hosts(server, spec.connection),
+            }
             if server.scheme == "ssh":
                 url = url.replace("://", f"://{server.username}@", 1)
             elif server.password:
@@ -52,7 +57,12 @@ class Fetcher:
             options["proxy"] = route.proxy_for(server.scheme, _host_of(url))
             options["ca"] = route.authorities(server)
         return Checkout(
-            url=url, ref=ref_of(spec.branch), path=spec.path, signers=spec.signers, **options
+            url=url,
+            ref=ref_of(spec.branch),
+            path=spec.path,
+            signers=spec.signers,
+            catalogue=spec.catalogue_namespace,
+            **options,
         )
 
     async def head(self, checkout: Checkout) -> str:
@@ -74,6 +84,16 @@ class Fetcher:
             async for batch in worker.request(asked):
                 entries += batch
         return entries[0].commit, entries[1:]
+
+
+def _known_hosts(server: Connection, name: str) -> str:
+    """Return a connection's host keys as known_hosts lines, which alone OpenSSH accepts."""
+    keys = read_host_keys(server.host_keys)
+    if keys.fingerprints and not keys.lines:
+        reason = f"{name} has only a fingerprint in host_keys, but Git needs the whole key"
+        hint = "add the line that ssh-keyscan prints for the server"
+        raise InvalidDocument([Problem("connection", reason, hint)])
+    return "\n".join(keys.lines)
 
 
 def _host_of(url: str) -> str:

@@ -56,7 +56,8 @@ class CodePacker:
         self._problems: list[Problem] = []
 
     async def pack(self, plan: Plan) -> list[Problem]:
-        """Write the hashes into a plan's documents. Remove those that fail, and return why."""
+        """Write the hashes into a plan's `wanted`. Remove those that fail, and return why."""
+        self._problems = []
         folders: dict[CodeFolder, list[CommitDocument]] = {}
         for source in [*plan.wanted.values()]:
             if source.code and source.code.problem:

@@ -16,7 +16,7 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
     read. For files whose hash is in `digests`, only the hash is returned. Authentication uses
     `header` over HTTP, and `key` over SSH, where the server must be in `known_hosts`. If `signers`
     is set, one of them must have signed the commit. `ca` holds all trusted certificate authorities,
-    as PEM.
+    as PEM. If `catalogue` names a namespace, only templates are read, and they belong to that.
     """
 
     url: str
@@ -30,6 +30,7 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
     key: str = ""
     known_hosts: str = ""
     signers: str = ""
+    catalogue: str = ""
 
 
 class CodeFolder(msgspec.Struct, frozen=True):
@@ -49,7 +50,8 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
 
     The commit comes first, on its own. A file that is skipped, wholly or in part, has the reason in
     `ignored`. If it seems meant for Chronos, `hint` says how to correct it, and `names` has the
-    names of its skipped documents. An entry with a `warning` has no other content.
+    names of its skipped documents. An entry with a `warning` has no other content, and neither has
+    one with the `problem` of a catalogue's file that cannot be read.
     """
 
     commit: str = ""
@@ -59,6 +61,7 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     hint: str = ""
     names: tuple[str, ...] = ()
     warning: str = ""
+    problem: Problem | None = None
     document: dict[str, Any] | None = None
     code: CodeFolder | None = None
 

@@ -14,15 +14,17 @@ from app.features.gitops.digests import (
     is_short,
     names_folder,
 )
-from app.features.gitops.documents import KUBERNETES, SYMLINK
+from app.features.gitops.documents import KUBERNETES, SYMLINK, TEMPLATE
 from app.features.gitops.messages import CodeFolder, RepositoryEntry
 from app.features.gitops.sync_warnings import WARNINGS_MAX, stored_warnings
 from app.writes.references import unmatched_selectors
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document_keys import JOB, document_key
 from engine.model.jobs.job import Document, Job
+from engine.model.ownership import REPOSITORY_PREFIX
 from engine.model.repository_sync import RepositorySyncState, SyncedResource
 from engine.model.resource import REPOSITORY, Resource
+from engine.model.templates.template import PublishedTemplate
 from engine.model.workflows import workflow_document
 from engine.state.view import View
 
@@ -71,6 +73,8 @@ class Plan:
         moved: the new records of unchanged documents whose files changed.
         removed: the resources that the repository synced before and no longer defines.
         deleted: those of `removed` that no other repository defines.
+        templates: all templates of the commit. They have no records, because they cannot drift.
+        template_problems: the problems that keep only a template from being published.
         ignored: the reason for each path that is skipped.
         warnings: the first probable mistakes that do not stop the sync.
         hides_removal: a newly ignored path may hold what is `removed`.
@@ -82,6 +86,8 @@ class Plan:
     moved: dict[str, SyncedResource] = field(default_factory=dict)
     removed: tuple[str, ...] = ()
     deleted: tuple[str, ...] = ()
+    templates: dict[str, CommitDocument] = field(default_factory=dict)
+    template_problems: list[Problem] = field(default_factory=list)
     ignored: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     hides_removal: bool = False
@@ -95,13 +101,21 @@ class Plan:
         return self.hides_removal or removes_too_much(self.removed, synced, removals_max)
 
 
+def templates_of(view: View, repository: str) -> list[PublishedTemplate]:
+    """Return the versions of templates that a repository has published."""
+    published = (template for versions in view.templates() for template in versions)
+    return [each for each in published if each.published_by == REPOSITORY_PREFIX + repository]
+
+
 def known_files(
-    view: View, synced: RepositorySyncState, reverted: Collection[str] = ()
+    view: View, repository: str, synced: RepositorySyncState, reverted: Collection[str] = ()
 ) -> list[str]:
     """Return the Git hashes of the files that are already synced and need not be read again."""
     if synced.fault or synced.removing:  # a file may have been only partly applied
         return []
     if stored_warnings(synced.ignored):  # duplicates and skipped documents have no records
+        return []
+    if templates_of(view, repository):  # nor have templates, which may share a file with jobs
         return []
     is_upgraded = view.rules().stores_git_sync_details
     stale = {
@@ -161,6 +175,10 @@ def plan_sync(
     for entry in entries:
         if entry.warning:
             plan.warn(entry.warning)
+        elif entry.problem:
+            plan.template_problems.append(entry.problem)
+        elif entry.document and entry.document.get("kind") == TEMPLATE:
+            _add_template(plan, entry, entry.document)
         elif entry.ignored:
             plan.ignored[entry.path] = entry.ignored
             if entry.hint:
@@ -192,6 +210,17 @@ def plan_sync(
     new_reasons = {reason for path, reason in plan.ignored.items() if path not in synced.ignored}
     plan.hides_removal = is_upgraded and bool(plan.deleted and new_reasons - {KUBERNETES})
     return plan
+
+
+def _add_template(plan: Plan, entry: RepositoryEntry, document: Document) -> None:
+    namespace = document.get("namespace") or "default"
+    ref = f"{document.get('category')}/{document.get('name')}"
+    key = f"{TEMPLATE}/{namespace}/{ref} {document.get('version')}"
+    source = CommitDocument(key, entry.digest, entry.path, document, entry.code)
+    first = plan.templates.setdefault(key, source)
+    if first.document != document:
+        reason = f"{key} is already defined in {first.path}"
+        plan.template_problems.append(Problem(entry.path, reason, "remove one of the definitions"))
 
 
 def _check_deletions(

@@ -16,6 +16,8 @@ from app.features.gitops.errors import describe_ignored, with_source_file
 from app.features.gitops.fetcher import Fetcher, ref_of
 from app.features.gitops.job_code import CodePacker
 from app.features.gitops.plan import CommitDocument, Plan, known_files, plan_sync, version_of
+from app.features.gitops.templates import TemplateSync
+from app.features.templates.marketplace import planned_templates
 from app.writes.gate import Gate
 from app.writes.policies import REQUEST_WARNINGS
 from app.writes.refused import Refused
@@ -30,7 +32,7 @@ from engine.history.readable import Readable
 from engine.model.document_keys import JOB
 from engine.model.jobs.dependencies import cycle_message, find_dependency_cycle
 from engine.model.jobs.document import job_document
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import VALUES_TAG, VERSION_TAG, Job
 from engine.model.kinds import KINDS
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.resource import Resource
@@ -126,7 +128,7 @@ class Planner:
             # It is the merge commit that must be signed, and that does not exist yet.
             checkout = structs.replace(checkout, ref=ref_of(ref), onto=checkout.ref, signers="")
         commit = await self._fetcher.head(checkout)
-        digests = await asyncio.to_thread(known_files, self._view, synced)
+        digests = await asyncio.to_thread(known_files, self._view, one.name, synced)
         try:
             commit, entries = await self._fetcher.read(structs.replace(checkout, digests=digests))
             plan = await asyncio.to_thread(plan_sync, self._view, one.name, synced, commit, entries)
@@ -136,10 +138,14 @@ class Planner:
         check = _PreviewBuilder(self._view, self._gate, actor, self._clock.now_us())
         packer = CodePacker(self._view, self._fetcher.folder, checkout, actor)
         check.errors += map(str, await packer.pack(plan))
+        templates = TemplateSync(self._gate, plan, actor, is_catalogue=spec.catalogue)
+        await templates.check(packer)
+        check.add_templates(templates)
         gathered: dict[object, Violation] = {}
         token = REQUEST_WARNINGS.set(gathered)
         try:
-            await check.check_plan(plan)
+            with planned_templates((new.namespace, new.template) for new in templates.new):
+                await check.check_plan(plan)
         finally:
             REQUEST_WARNINGS.reset(token)
         now = self._clock.now_us()
@@ -180,6 +186,15 @@ class _PreviewBuilder:
         self.changes: list[Change] = []
         self.jobs: dict[str, PlannedJobChange] = {}
         self.errors: list[str] = []
+
+    def add_templates(self, templates: TemplateSync) -> None:
+        """Record the versions that a sync would publish or withdraw."""
+        self.errors += map(str, templates.problems)
+        self.changes += [Change(new.source.key, CREATED, new.source.path) for new in templates.new]
+        self.changes += [
+            Change(f"template/{each.namespace}/{each.category}/{each.name} {each.version}", REMOVED)
+            for each in templates.removed()
+        ]
 
     async def check_plan(self, plan: Plan) -> None:
         """Dry-run all documents in a sync plan, and record what would change."""
@@ -242,11 +257,14 @@ class _PreviewBuilder:
     def _job_change(self, source: CommitDocument, before: Job | None, after: Job) -> Change:
         if before is None:
             return Change(source.key, CREATED, source.path, fires_after=self._fires(after))
+        fields = _fields(job_document(before), job_document(after))
+        old, new = (job.spec.tags.get(VERSION_TAG) for job in (before, after))
+        names = {f"tags.{VERSION_TAG}": f"version ({old} to {new})", f"tags.{VALUES_TAG}": "values"}
         return Change(
             source.key,
             UPDATED,
             source.path,
-            _fields(job_document(before), job_document(after)),
+            tuple(names.get(name, name) for name in fields) if old and new else fields,
             self._fires(before),
             self._fires(after),
             not after.spec.has_same_fire_times(before.spec),

@@ -12,8 +12,11 @@ from app.features.gitops.code_folders import attach_code_folders, is_within
 from app.features.gitops.documents import (
     PART_OF_CODE,
     SYMLINK,
+    TEMPLATE,
     flatten,
+    is_template,
     may_have_documents,
+    may_have_template,
     may_name_code,
     reason_to_ignore,
 )
@@ -45,13 +48,14 @@ def read(folder: Path, asked: Checkout) -> Iterator[RepositoryEntry]:
     with open_repository(folder, asked) as git:
         commit = git.head()
         yield RepositoryEntry(commit=commit)
+        documents = _catalogue if asked.catalogue else _documents
         if asked.onto:
-            yield from _documents(git, git.merge_tree(), asked)
+            yield from documents(git, git.merge_tree(), asked)
             return
         git.fetch()
         if asked.signers:
             git.check_signature(commit)
-        yield from _documents(git, commit, asked)
+        yield from documents(git, commit, asked)
 
 
 def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEntry]:
@@ -97,6 +101,30 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
         else:
             yield from parsed[path] if path in parsed else entries_of(path)
     InvalidDocument.raise_if_any(problems)
+
+
+def _catalogue(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEntry]:
+    """Yield the templates of any repository. A file that cannot be read affects no other."""
+    listing = git.files(tree, checkout.path, with_code=True)
+    files = {
+        path: blob for path, blob in listing.files.items() if not path.endswith(PIPELINE_SUFFIX)
+    }
+    contents = {path: data for path, data in git.contents(files) if may_have_template(data)}
+    listing.check_limits(contents)
+    entries = []
+    for path, data in contents.items():
+        name = _printable(path)
+        try:
+            documents = filter(is_template, parse(decode(data, name), name))
+        except InvalidDocument as error:
+            yield RepositoryEntry(problem=error.problems[0])
+            continue
+        own = {"kind": TEMPLATE, "namespace": checkout.catalogue}
+        entries += [RepositoryEntry(path=name, document=document | own) for document in documents]
+    attach_code_folders(git, tree, entries)
+    yield from entries
+    yield from (RepositoryEntry(path=path, ignored=why) for path, why in listing.ignored.items())
+    yield from (RepositoryEntry(path=path, ignored=SYMLINK) for path in listing.links)
 
 
 def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 from typing import Final
 
 from msgspec import structs
@@ -12,15 +13,19 @@ from app.formats.workflow_text import SOURCE, workflow_source_text
 from app.formats.yaml_editing import with_changes
 from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.code import code_document
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.following import with_timing_of
 from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.short_form import refers_to_template
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 from engine.model.workflows import workflow_document
 
+TemplateForm = Callable[[Job], Document | None]
+"""Function that returns a job as a document that refers to its template, if there is one."""
 _DOCUMENT_SEPARATOR: Final = re.compile(r"(^---[ \t]*(?:#.*)?\r?\n)", re.MULTILINE)
 _CODE_LINE: Final = re.compile(
     r"""(^code: +|^ *"code": *)("[^"\n]*"|'[^'\n]*'|[^\r\n]+?(?= +#|\r?$))""", re.MULTILINE
@@ -33,7 +38,11 @@ _CANNOT_REWRITE: Final = Problem(
 
 
 def rewrite_document(
-    text: str, document: Document, live: Job | Resource | None, defaults: Defaults
+    text: str,
+    document: Document,
+    live: Job | Resource | None,
+    defaults: Defaults,
+    template_form: TemplateForm = lambda _: None,
 ) -> str:
     """Update one document in a file's text to match the cluster, or remove it if deleted.
 
@@ -48,6 +57,8 @@ def rewrite_document(
         raise InvalidDocument([_CANNOT_REWRITE])
     if live is None:
         del parts[max(index - 1, 0) : index + 1 if index else 2]
+    elif isinstance(live, Job) and refers_to_template(document):
+        parts[index] = _rewrite_template_form(parts[index], document, template_form(live))
     elif isinstance(live, Job):
         parts[index] = _rewrite_keeping_path(parts[index], document, live, defaults)
     else:
@@ -60,6 +71,23 @@ def _read(part: str) -> Document | None:
         return read_object(part)
     except InvalidDocument:
         return None
+
+
+def _rewrite_template_form(part: str, original: Document, form: Document | None) -> str:
+    """Rewrite a job that refers to a template. Its path of `code` and its secrets stay."""
+    if form is None:
+        raise InvalidDocument([_CANNOT_REWRITE])
+    kept = {name: original[name] for name in ("kind", "namespace", "code") if name in original}
+    written = original.get("values") or {}
+    values = {
+        name: written.get(name, value) if value == HIDDEN else value
+        for name, value in form.get("values", {}).items()
+    }
+    wanted = form | kept | ({"values": values} if values else {})
+    part = with_changes(part, original, wanted)
+    if _read(part) != wanted:
+        raise InvalidDocument([_CANNOT_REWRITE])
+    return part
 
 
 def _rewrite_keeping_path(part: str, original: Document, job: Job, defaults: Defaults) -> str:
@@ -82,7 +110,8 @@ def _rewrite_keeping_path(part: str, original: Document, job: Job, defaults: Def
 
 
 def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
-    job = structs.replace(job, spec=_as_in_file(job.spec, original, defaults))
+    spec = structs.replace(_as_in_file(job.spec, original, defaults), template_secrets=None)
+    job = structs.replace(job, spec=spec)
     if is_workflow := original["kind"] == workflow_document.KIND:
         now = workflow_document.as_workflow(as_written(job.spec, job.enabled))
         part = workflow_source_text({**now, SOURCE: part})

@@ -50,7 +50,7 @@ class RepositoryStatus(ResponseModel):
     error: str
     """Why the latest commit could not be synced."""
     resources: int
-    """Number of jobs and resources in the cluster that came from this repository."""
+    """Number of jobs, resources and templates in the cluster that came from this repository."""
     removing: list[str]
     """Jobs and resources that the latest commit deletes, if a user must confirm this."""
     ignored: NotRequired[Annotated[list[str], Field(default=[])]]

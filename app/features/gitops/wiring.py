@@ -51,7 +51,11 @@ def promoter(node: NodeContext) -> Promoter:
 def pull_request_plans(node: NodeContext) -> PullPlans:
     view, config = node.view, node.config
     proposer = DriftProposer(
-        view, Drift(view, node.history), job_defaults(config), node.get(_preview_fetcher)
+        view,
+        Drift(view, node.history),
+        job_defaults(config),
+        node.get(_preview_fetcher),
+        node.hooks.template_form,
     )
     plans = PullPlans(
         view,

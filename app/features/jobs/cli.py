@@ -136,8 +136,11 @@ def get(
     with connected(context) as client:
         job: Mapping[str, Any] = client.jobs.read(ref)
         if compact:
+            from app.client.compact_jobs import shortest_document  # slow to import
+
             found = client.jobs.list(q=job["id"], compact=True)
-            job = next((each["compact"] for each in found if each["id"] == job["id"]), job)
+            listed = next((each for each in found if each["id"] == job["id"]), None)
+            job = shortest_document(client, listed) if listed else job
     show(job, output, fields(job))
 
 

@@ -107,7 +107,7 @@ class DeclaredInput(ResponseModel):
 
 
 class JobDocument(ResponseModel):
-    """The user-editable fields of a job. Set one of `command`, `url`, `webhook` and `dispatch`."""
+    """The user-editable fields of a job. Set a `template`, or one of the kinds of target."""
 
     name: str
     """The job's name, unique within its namespace."""
@@ -241,6 +241,12 @@ class JobDocument(ResponseModel):
     """Whether the log of a shell command tells standard error from standard output. Lines that it
     writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of their
     folder, relative to that file: `chronosctl apply` packs it and sends its hash.

@@ -3,6 +3,6 @@
 from app.feature import Command, Feature, Heading
 
 FEATURE = Feature(
-    requires=("files",),
+    requires=("files", "templates"),
     commands=(Command("try", "cli:try_file", Heading.BUILD),),
 )

@@ -6,12 +6,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from app.cli.documents import FileDocument, is_job, reference, reject_duplicate_jobs
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.document import parse_job
+from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.job import COMMAND, JobSpec
+from engine.model.jobs.short_form import refers_to_template
 from engine.model.targets.workflow import INSTANT_STEP_TYPES, WorkflowSteps
 from engine.model.workflows.workflow import Graph
 from engine.model.workflows.workflow_document import SCRIPT, as_job, workflow_field_paths
@@ -63,6 +64,8 @@ def _read(entry: FileDocument) -> TrialJob:
             raise InvalidDocument([problem])
         document["code"] = _ANY_CODE
     try:
+        if refers_to_template(document):
+            document = _with_built_in_template(document)
         with workflow_field_paths():
             is_workflow = document.pop("kind", "job") == "workflow"
             spec, _ = parse_job(as_job(document) if is_workflow else document)
@@ -75,6 +78,18 @@ def _read(entry: FileDocument) -> TrialJob:
             for problem in error.problems
         ) from None
     return TrialJob(entry, spec, graph, Dates(spec.covers, spec.timezone))
+
+
+def _with_built_in_template(document: dict[str, Any]) -> dict[str, Any]:
+    # Slow to import, and few trials need them.
+    from app.features.templates.marketplace import built_in, by_name, find
+    from app.features.templates.template_form import fill_template
+
+    index = by_name(built_in())
+    if find(index, str(document["template"])) is None:
+        reason = "is not a built-in template, and only those can be tried without a node"
+        raise InvalidDocument([Problem("template", reason, _HINT)])
+    return fill_template(index, document, None, Defaults())[0]
 
 
 def _unsupported(spec: JobSpec, graph: Graph | None) -> Iterator[Problem]:

@@ -62,6 +62,8 @@ async def apply_documents(
             row["repeats_secret"] = True
         if dry_run and detail and row["result"] != "unchanged":
             row |= plan.details(index)
+        if upgrade := plan.upgrade(index):
+            row["upgrade"] = upgrade
         if index in plan.missing:
             row |= {"missing": plan.missing[index]}
         rows.append(cast("AppliedDocument", row))

@@ -19,6 +19,13 @@ from app.features.jobs.apply_api import (
 )
 from app.features.resources.separate_kinds import PLANNERS, Change
 from app.features.sql.saved_queries import title_of
+from app.features.templates.marketplace import (
+    by_name,
+    catalogue,
+    find,
+    planned_templates,
+    with_planned,
+)
 from app.formats.workflow_text import SOURCE, workflow_source_text
 from app.node.services import Services
 from app.writes.policies import PolicyViolationError, merge_violations
@@ -28,9 +35,10 @@ from engine.core.ids import sub_request_id
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.jobs.document import job_document
-from engine.model.jobs.job import WORKFLOW, Document, Job, JobSpec
+from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, WORKFLOW, Document, Job, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.references import JOB_REFERENCES
+from engine.model.templates.template import Template
 from engine.model.workflows.workflow_document import as_job, as_workflow
 
 JOB_KINDS: Final = ("job", WORKFLOW)
@@ -107,7 +115,7 @@ class ApplyPlan:
                 planner = PLANNERS[fields.pop("kind")]
                 change = self._changes[index] = await planner(self._services, fields, self._actor)
                 self.results[index] = change.result
-        with self._collecting(self._job_field):
+        with self._collecting(self._job_field), planned_templates(self._templates()):
             await self._plan_jobs(dry_run=dry_run)
         if self._problems:
             raise InvalidDocument(self._problems)
@@ -143,6 +151,25 @@ class ApplyPlan:
 
     def repeats_secret(self, index: int) -> bool:
         return index in self._jobs and repeats_secret(*self._jobs[index])
+
+    def upgrade(self, index: int) -> Document | None:
+        """Return the versions and release notes, if a job gets another version of its template."""
+        before, after = self._jobs.get(index, (None, None))
+        if before is None or after is None:
+            return None
+        ref = after.spec.tags.get(TEMPLATE_TAG)
+        old, new = (job.spec.tags.get(VERSION_TAG, "") for job in (before, after))
+        if not ref or ref != before.spec.tags.get(TEMPLATE_TAG) or old == new:
+            return None
+        with planned_templates(self._templates()):
+            known = with_planned(by_name(catalogue(self._services.view.templates())))
+        entry = find(known, ref, after.namespace)
+        news = entry.news(old, new) if entry else []
+        return {"template": ref, "from_version": old, "to_version": new, "news": news}
+
+    def _templates(self) -> list[tuple[str, Template]]:
+        changes = (change for change in self._changes.values() if change.result != "unchanged")
+        return [change.template for change in changes if change.template]
 
     def details(self, index: int) -> Document:
         """Return the stored document as `before`, and what would replace it as `after`."""

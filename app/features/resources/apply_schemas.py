@@ -24,6 +24,16 @@ class DocumentsToApply(ApiModel):
     with the `name` of its result. Jobs may refer to these."""
 
 
+class PlannedUpgrade(ResponseModel):
+    """A job's change from one version of its template to another."""
+
+    template: str
+    from_version: str
+    to_version: str
+    news: list[dict[str, str]]
+    """The `version` and `changes` of each template version that the upgrade includes."""
+
+
 class AppliedDocument(ResponseModel):
     """The result of applying one job or resource document.
 
@@ -37,6 +47,7 @@ class AppliedDocument(ResponseModel):
     """Whether writing this unchanged job would record that the caller knows its secret."""
     missing: NotRequired[list[str]]
     """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
+    upgrade: NotRequired[PlannedUpgrade]
     before: NotRequired[dict[str, Any] | None]
     after: NotRequired[dict[str, Any] | None]
 

@@ -350,10 +350,13 @@ def job_schema() -> str:
     fields["kind"] = {"const": "job"}
     fields["dependencies"]["anyOf"].append({"type": "array", "items": {"type": "string"}})
     fields["command"]["anyOf"] = [{"type": "string"}, {"$ref": "#/$defs/Command"}]
+    fields["version"] = {"type": "string", "description": "The version of `template`."}
+    targets = ("command", "url", "webhook", "dispatch")
+    has_one_target = {"oneOf": [{"required": [name]} for name in targets]}
     rules = {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "additionalProperties": False,
-        "oneOf": [{"required": [name]} for name in ("command", "url", "webhook", "dispatch")],
+        "anyOf": [has_one_target, {"required": ["template", "version"]}],
     }
     return json.dumps(schema | rules, indent=1)
 

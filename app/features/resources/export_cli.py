@@ -13,12 +13,13 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.documents import is_job
+from app.cli.documents import can_have_code
 from app.cli.listing import InNamespace
 from app.cli.options import Compact, JobsOnHost
 from app.cli.output import Output, rows, show
 from app.cli.session import REFUSED, connected, print_warning
 from app.client.api import ApiClient
+from app.client.compact_jobs import shortest_document
 from app.client.documents import SET_BY_CHRONOS
 from app.client.errors import ApiError
 from app.features.resources.redacted import exposed_fields, redacted_fields
@@ -62,7 +63,8 @@ def export(
     ] = False,
     host: JobsOnHost = None,
     code: Annotated[
-        Path | None, typer.Option(help="Save the code of jobs in this folder, and refer to it.")
+        Path | None,
+        typer.Option(help="Save all code in this folder, and refer to it."),
     ] = None,
 ) -> None:
     """Print all jobs, resources, calendars and templates as documents that `apply` accepts.
@@ -117,7 +119,7 @@ def export(
                 notes.append(f"not exported: {LEFT_OUT[kind]} ({len(found)})")
         failures += _unknown_kinds(client)
         if with_code := [
-            document for document in printed if is_job(document) and "code" in document
+            document for document in printed if can_have_code(document) and "code" in document
         ]:
             if code:
                 from app.cli.code import save_folders  # slow to import
@@ -148,6 +150,8 @@ def _jobs(
         return [*client.jobs.list(namespace=namespace, host=host)]
     jobs: list[Any] = [*client.jobs.list(namespace=namespace, host=host, compact=True)]
     for job in jobs:
+        if compact:
+            job["compact"] = shortest_document(client, job)
         if depends_on_job_id(job["schedule"]):
             (job["compact"] if compact else job).setdefault("schedule_seed", job["id"])
     return jobs
@@ -180,7 +184,8 @@ def _compact(kind: str, item: Document) -> Document:
 
 
 def _as_written(kind: str, item: Any) -> Document:
-    computed = _COMPUTED.get(kind, READ_ONLY)
+    refers_to_template = kind == "job" and "template" in item  # `version` is then the template's
+    computed = () if refers_to_template else _COMPUTED.get(kind, READ_ONLY)
     document = {"kind": kind} | {name: item[name] for name in item if name not in computed}
     return (
         as_workflow(document) | {"kind": "workflow"}

@@ -9,8 +9,7 @@ from typing import Final, NamedTuple
 from starlette.concurrency import run_in_threadpool
 
 from app.features.calendars.writes import CalendarWrites
-from app.features.templates.api_common import catalogue_of
-from app.features.templates.marketplace import BUILT_IN, by_name, find
+from app.features.templates.marketplace import read_template
 from app.features.templates.writes import TemplateWrites
 from app.formats.document import write_yaml
 from app.node.services import Services
@@ -20,22 +19,23 @@ from engine.model.calendar import YEARS_AHEAD, YEARS_BEHIND, Calendar
 from engine.model.calendar_document import calendar_document, parse_calendar
 from engine.model.jobs.job import Document
 from engine.model.kinds import NAME
-from engine.model.templates.template import template_id, version_order
-from engine.model.templates.template_document import parse_template, template_document
+from engine.model.templates.template import Template, version_order
+from engine.model.templates.template_document import template_document
 from engine.state.messages.calendars import SaveCalendar
-from engine.state.messages.templates import PublishTemplate
 
 
 class Change(NamedTuple):
     """What applying a document would do. `write` does it, given a `request_id`.
 
-    Changes are written in ascending `order`.
+    Changes are written in ascending `order`. `template` is the version that it would publish, with
+    its namespace.
     """
 
     before: Document | None
     after: Document
     write: Callable[..., Awaitable[None]]
     order: tuple[int, ...] = ()
+    template: tuple[str, Template] | None = None
 
     @property
     def result(self) -> str:
@@ -78,22 +78,13 @@ async def plan_template(services: Services, fields: Document, actor: str) -> Cha
     namespace = fields.pop("namespace", None) or "default"
     if not isinstance(namespace, str) or not NAME.fullmatch(namespace):
         raise InvalidDocument([Problem("namespace", "is not a name", "letters, digits, . _ -")])
-    template, text = parse_template(fields), write_yaml(fields)
-    identity = template_id(namespace, template.category, template.name)
-    command = PublishTemplate(id=identity, version=template.version, text=text)
-    services.gate.proposer.check(command, actor)
-    entry = find(by_name(catalogue_of(services)), template.ref, namespace)
-    if entry and entry.namespace == BUILT_IN:
-        reason = f"{template.ref} is the name of a built-in template"
-        raise InvalidDocument([Problem("name", reason, "choose another name")])
-    after, order = template_document(template), version_order(template.version) or ()
-    before = template_document(entry.version(template.version) or entry.newest) if entry else None
-    if entry and before != after and order <= (version_order(entry.newest.version) or ()):
-        reason = f"{entry.newest.version} is published, and published versions cannot be changed"
-        raise InvalidDocument([Problem("version", reason, "use a higher version number")])
-    publish = services.gate.writer(TemplateWrites).publish
-    write = partial(publish, template, text, namespace=namespace, actor=actor)
-    return Change(before, after, write, tuple(order))
+    template, writes = read_template(fields), services.gate.writer(TemplateWrites)
+    entry, is_published = writes.compare(template, namespace=namespace, actor=actor)
+    after = template_document(template)
+    newest = template_document(entry.newest) if entry else None
+    write = partial(writes.publish, template, write_yaml(fields), namespace=namespace, actor=actor)
+    order = version_order(template.version) or ()
+    return Change(after if is_published else newest, after, write, order, (namespace, template))
 
 
 PLANNERS: Final = {"calendar": plan_calendar, "template": plan_template}

@@ -69,7 +69,8 @@ def list_documents(client: ApiClient, plural: str, namespace: str | None) -> Ite
             yield read_document(client, plural, calendar["name"])
     elif plural == "templates":
         for card in client.templates.list(namespace=namespace)["templates"]:
-            if card["namespace"]:
+            # The list also has the built-in templates and the shared ones.
+            if card["namespace"] and namespace in (None, card["namespace"]):
                 yield from _template_versions(client, template_ref(card))
     else:
         filters = {} if is_global(plural) else {"namespace": namespace}

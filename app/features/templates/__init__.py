@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
-    requires=("executions", "jobs"),
+    requires=("executions", "files", "jobs"),
     routes=(
         Routes("api:router", under=("/api/v1/templates",)),
         Routes("publish_api:router", under=("/api/v1/templates",)),

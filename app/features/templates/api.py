@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated, Final, NamedTuple
 
 from fastapi import Depends, Query
 from starlette.requests import Request
@@ -16,13 +16,16 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     job_response,
+    node_of,
     services_of,
     timeout_us,
 )
 from app.api.envelope import documents, errors, json_body
 from app.api.fire_times import timing_document
-from app.api.problems import Reply, answer, fetched, invalid
+from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
+from app.features.files.code_api import code_response
+from app.features.files.transfers import DOWNLOAD, fetch_content
 from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job
 from app.features.templates.api_common import (
@@ -33,15 +36,11 @@ from app.features.templates.api_common import (
 )
 from app.features.templates.check import check_job, run_check
 from app.features.templates.documents import instance_document, template_card, template_detail
-from app.features.templates.marketplace import (
-    BUILT_IN,
-    CatalogEntry,
-    by_name,
-    job_from_template,
+from app.features.templates.instances import job_from_template, template_instance
+from app.features.templates.marketplace import BUILT_IN, CatalogEntry, by_name, find, search
+from app.features.templates.redaction import (
     parse_template_job,
     redact_template_secrets,
-    search,
-    template_instance,
     template_secrets,
 )
 from app.features.templates.schemas import (
@@ -54,9 +53,11 @@ from app.features.templates.schemas import (
 )
 from app.formats.document import write_yaml
 from app.node.services import Services
-from engine.model.jobs.job import Document
-from engine.model.templates.template import CATEGORIES, Template
+from engine.files.store import Area, ContentId
+from engine.model.jobs.job import Document, JobSpec
+from engine.model.templates.template import CATEGORIES, SHARED, Template
 from engine.model.templates.template_document import (
+    check_paths,
     template_document,
     validate_template_values,
 )
@@ -70,7 +71,7 @@ router = ApiRouter(
 
 FIRES_SHOWN: Final = 5
 YAML: Final = "application/yaml"
-_INSTALL_KEYS: Final = ("values", "name", "namespace", "enabled", "version")
+_INSTALL_KEYS: Final = ("values", "name", "namespace", "enabled", "version", "code")
 Version = Annotated[str, Query(description="Version of the template. Defaults to the newest.")]
 
 
@@ -87,7 +88,7 @@ async def list_templates(
     tag: str = "",
     namespace: Namespace = None,
 ) -> Reply[Templates]:
-    """List the built-in templates, and the custom templates of one or all namespaces."""
+    """List all templates, or those that one namespace can use."""
     if category and category not in CATEGORIES:
         raise invalid(
             "category",
@@ -158,6 +159,28 @@ async def export_template(
     return Response(text, media_type=YAML)
 
 
+@router.get(
+    "/{category}/{name}/code/download",
+    response_class=Response,
+    responses=DOWNLOAD | errors(400, 404, 503),
+)
+async def download_template_code(
+    request: Request,
+    category: str,
+    name: str,
+    namespace: Namespace = None,
+    version: Version = "",
+    file: Annotated[str, Query(description="Only this file, instead of a tar archive.")] = "",
+) -> Response:
+    """Download the code that a template brings, or one of its files."""
+    shelf, template = find_template(services_of(request), category, name, namespace, version)
+    if template.code is None:
+        raise Refusal("NOT_FOUND", f"{template.ref} {template.version} has no code")
+    content = ContentId(Area.CODE, shelf.namespace, template.code.digest)
+    path = await fetch_content(node_of(request), content, None, f"the code of {template.ref}")
+    return await code_response(request, content, path, file)
+
+
 @router.post(
     "/{category}/{name}/preview",
     responses=errors(400, 404),
@@ -172,11 +195,9 @@ async def preview_template(
     """
     services = services_of(request)
     body = await read_object(request)
-    shelf, template = _requested_template(services, category, name, namespace, body)
-    document, secrets = _fill_template(services, shelf, template, body)
-    parse_template_job(document, secrets, services.gate.jobs.defaults)
+    filled = _requested_job(services, category, name, namespace, body)
     jobs = await services.gate.jobs.create(
-        [document], actor=actor_of(request), request_id="preview", dry_run=True
+        [filled.reference], actor=actor_of(request), request_id="preview", dry_run=True
     )
     spec = jobs[0].spec
     job = job_response(services, jobs[0])
@@ -185,10 +206,11 @@ async def preview_template(
     is_name_taken = services.view.job(f"{spec.namespace}/{spec.name}") is not None
     return answer(
         {
-            "job": redact_template_secrets(job, secrets),
+            "job": redact_template_secrets(job, filled.secrets),
             "words": timing["words"],
             "next": timing["next"],
             "name_taken": is_name_taken,
+            "document": services.context.hooks.template_form(jobs[0]),
         }
     )
 
@@ -209,10 +231,10 @@ async def install_template(
     """
     services = services_of(request)
     body = await read_object(request)
-    shelf, template = _requested_template(services, category, name, namespace, body)
-    document, secrets = _fill_template(services, shelf, template, body)
-    parse_template_job(document, secrets, services.gate.jobs.defaults)
-    jobs = await services.gate.jobs.create([document], actor=actor_of(request), request_id=key)
+    filled = _requested_job(services, category, name, namespace, body)
+    jobs = await services.gate.jobs.create(
+        [filled.reference], actor=actor_of(request), request_id=key
+    )
     headers = {"Location": f"/api/v1/jobs/{jobs[0].id}"}
     return answer(job_model(services, jobs[0]), 201, headers)
 
@@ -238,17 +260,31 @@ async def check_template(
     """
     services = services_of(request)
     body = await read_object(request)
-    shelf, template = _requested_template(services, category, name, namespace, body)
-    document, secrets = _fill_template(services, shelf, template, body)
-    spec, _ = parse_template_job(document, secrets, services.gate.jobs.defaults)
-    job = check_job(services, template, document, spec)
+    filled = _requested_job(services, category, name, namespace, body)
+    job = check_job(services, filled.template, filled.document, filled.spec)
     result = await run_check(services, job, timeout_us(wait), actor=actor_of(request), key=key)
-    return answer(redact_template_secrets(result, secrets))
+    return answer(redact_template_secrets(result, filled.secrets))
 
 
-def _requested_template(
+class _RequestedJob(NamedTuple):
+    """A valid job from a template.
+
+    Attributes:
+        reference: the document that refers to the template.
+        document: the whole job.
+        secrets: the texts to redact.
+    """
+
+    template: Template
+    reference: Document
+    document: Document
+    spec: JobSpec
+    secrets: tuple[str, ...]
+
+
+def _requested_job(
     services: Services, category: str, name: str, namespace: str | None, body: Document
-) -> tuple[CatalogEntry, Template]:
+) -> _RequestedJob:
     reject_unknown_fields(body, _INSTALL_KEYS)
     for key in ("name", "namespace", "version"):
         if not isinstance(body.get(key, ""), str):
@@ -257,25 +293,35 @@ def _requested_template(
         raise invalid("enabled", f"{body['enabled']!r:.60} is not a boolean", "true or false")
     if namespace is None:
         namespace = body.get("namespace") or None
-    return find_template(services, category, name, namespace, body.get("version", ""))
-
-
-def _fill_template(
-    services: Services, shelf: CatalogEntry, template: Template, body: Document
-) -> tuple[Document, tuple[str, ...]]:
-    """Fill in a template, returning the job document and the secret values in it."""
-    namespace = body.get("namespace") or shelf.namespace or "default"
-    if shelf.namespace not in (BUILT_IN, namespace):
-        reason = f"{namespace!r} differs from the template's namespace, {shelf.namespace!r}"
-        raise invalid(
-            "namespace", reason, "publish the template in that namespace too, or omit namespace"
-        )
-    values = validate_template_values(template, body.get("values") or {})
-    document = job_from_template(
+    shelf, template = find_template(services, category, name, namespace, body.get("version", ""))
+    given, code = body.get("values") or {}, {"code": body["code"]} if body.get("code") else {}
+    values = validate_template_values(template, given)
+    check_paths(template, values, has_code=bool(template.code or code))
+    document = code | job_from_template(
         template,
         values,
-        namespace=namespace,
+        namespace=_job_namespace(services, shelf, namespace, body.get("namespace")),
         name=body.get("name") or "",
         enabled=body.get("enabled"),
     )
-    return document, template_secrets(template, values)
+    secrets = template_secrets(template, values)
+    spec, enabled = parse_template_job(document, secrets, services.gate.jobs.defaults)
+    reference = {"name": spec.name, "namespace": spec.namespace, "enabled": enabled, **code}
+    reference |= {"template": template.ref, "version": template.version, "values": given}
+    return _RequestedJob(template, reference, document, spec, secrets)
+
+
+def _job_namespace(
+    services: Services, shelf: CatalogEntry, searched: str | None, requested: str | None
+) -> str:
+    """Return the namespace of a new job, whose template was found in the `searched` one."""
+    namespace = requested or (searched if shelf.namespace != BUILT_IN else None) or "default"
+    if shelf.namespace not in (BUILT_IN, SHARED, namespace):
+        reason = f"{namespace!r} differs from the template's namespace, {shelf.namespace!r}"
+        raise invalid("namespace", reason, f"publish the template in {SHARED}, or omit namespace")
+    ref = shelf.newest.ref
+    own = find(by_name(catalogue_of(services)), ref, namespace)
+    if own is not None and own.namespace != shelf.namespace:
+        reason = f"{namespace!r} has another template with the name {ref}"
+        raise invalid("namespace", reason, "install that one, or choose another namespace")
+    return namespace

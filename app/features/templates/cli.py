@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
-from app.cli.documents import reference
+from app.cli.apply import APPLY_TIMEOUT_S, pack_code
+from app.cli.documents import FileDocument, reference
 from app.cli.files import read_objects, read_text
 from app.cli.home import home_namespace
 from app.cli.listing import Listing, list_command
@@ -24,8 +25,9 @@ from app.cli.output import (
     table_of,
     write,
 )
-from app.cli.session import REFUSED, connected, print_notice, refuse
+from app.cli.session import REFUSED, connected, print_notice, print_warning, refuse
 from app.cli.times import local_time
+from app.client.api import ApiClient
 from app.features.templates.calls import (
     CHECK_TIMEOUT,
     UNCONFIRMED,
@@ -34,6 +36,7 @@ from app.features.templates.calls import (
     publish_yaml,
     split_ref,
 )
+from app.formats.definitions import read_yaml
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument, Problem
 
@@ -78,6 +81,9 @@ SetFile = Annotated[
 Values = Annotated[
     Path | None,
     typer.Option("--values", help="YAML or JSON file of variable values. --set overrides them."),
+]
+CodeFolder = Annotated[
+    Path | None, typer.Option("--code", help="Folder to pack as the job's code, such as a project.")
 ]
 Name = Annotated[str | None, typer.Option("--name", help="Name of the job to create.")]
 
@@ -143,10 +149,20 @@ def export(
     template: Template,
     namespace: Namespace = None,
     version: Version = None,
+    code: Annotated[
+        Path | None, typer.Option(help="Save the template's code in this folder, and refer to it.")
+    ] = None,
 ) -> None:
     """Print a template as YAML that you can edit and publish."""
     with connected(context) as client:
-        sys.stdout.write(export_yaml(client, template, namespace, version))
+        text = export_yaml(client, template, namespace, version)
+        if code and "code" in (document := read_yaml(text, is_kept=True)[0]):
+            from app.cli.code import save_folders  # slow to import
+
+            located = document | {"kind": "template", "namespace": namespace}
+            save_folders(client, [located], code)
+            text = write_yaml(document | {"code": located["code"]})
+    sys.stdout.write(text)
 
 
 @app.command()
@@ -159,11 +175,13 @@ def preview(
     name: Name = None,
     namespace: Namespace = None,
     version: Version = None,
+    code: CodeFolder = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Preview the job that a template would create, and its next fire times."""
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
+        _add_code(client, request, template, code, dry_run=True)
         data = client.templates.preview(*split_ref(template), request)
     job = write_yaml(data["job"]).splitlines()
     show(data, output, [*job, "", data["words"], *rows(data["next"], ("utc", "local"))])
@@ -179,6 +197,7 @@ def check(
     name: Name = None,
     namespace: Namespace = None,
     version: Version = None,
+    code: CodeFolder = None,
     timeout: Annotated[str, typer.Option(help="How long the check may take.")] = CHECK_TIMEOUT,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -188,6 +207,7 @@ def check(
     """
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
+        _add_code(client, request, template, code, dry_run=False)
         result = client.templates.check(*split_ref(template), request, wait=timeout)
     show(result, output, [*result["output"].splitlines(), check_verdict(result)])
     if not result["passed"]:
@@ -204,6 +224,7 @@ def install(
     name: Name = None,
     namespace: Namespace = None,
     version: Version = None,
+    code: CodeFolder = None,
     enable: Annotated[
         bool, typer.Option("--enable", help="Enable the new job immediately.")
     ] = False,
@@ -212,6 +233,7 @@ def install(
     """Create a job from a template. The job is disabled unless you pass --enable."""
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
+        _add_code(client, request, template, code, dry_run=False)
         job = client.templates.install(*split_ref(template), {**request, "enabled": enable})
     state = f"next run {local_time(job['next_run'])}" if job["enabled"] else "disabled"
     show(job, output, [f"{reference(job)} created from {template} ({job['id']}), {state}"])
@@ -310,9 +332,15 @@ def publish(
 ) -> None:
     """Publish a custom template, or a new version of one, in a namespace."""
     with connected(context) as client:
-        data = publish_yaml(
-            client, read_text(file), namespace or home_namespace() or None, dry_run=dry_run
-        )
+        text = read_text(file)
+        documents = read_yaml(text, str(file), warn=lambda _: None)
+        written = documents[0] if len(documents) == 1 and isinstance(documents[0], dict) else {}
+        namespace = namespace or written.get("namespace") or home_namespace() or None
+        if isinstance(written.get("code"), str):
+            located = written | {"kind": "template", "namespace": namespace}
+            pack_code(client, [FileDocument(located, str(file), file.parent)], dry_run=dry_run)
+            text = write_yaml(written | {"code": located["code"]})
+        data = publish_yaml(client, text, namespace, dry_run=dry_run)
     done = "would be published" if dry_run else "published"
     write(f"{data['category']}/{data['name']} {data['version']} {done} in {data['namespace']}")
 
@@ -334,6 +362,37 @@ def withdraw(
             version=version,
         )
     write(f"{data['template']} {data['version'] or '(all versions)'} withdrawn")
+
+
+@app.command("add-catalogue")
+def add_catalogue(
+    context: typer.Context,
+    url: Annotated[str, typer.Argument(help="The clone URL, or with --connection its path.")],
+    name: Annotated[
+        str | None, typer.Option(help="Name of the repository. Defaults to the end of the URL.")
+    ] = None,
+    branch: Annotated[str, typer.Option(help="The branch to follow.")] = "main",
+    path: Annotated[str, typer.Option(help="Read only this folder of the repository.")] = "",
+    connection: Annotated[
+        str, typer.Option(help="The connection with a private repository's credentials.")
+    ] = "",
+    namespace: Annotated[
+        str, typer.Option("--namespace", "-n", help="Namespace in which to publish its templates.")
+    ] = "default",
+) -> None:
+    """Follow the templates of a Git repository. Its jobs and other documents are ignored."""
+    name = name or url.rstrip("/").rpartition("/")[2].removesuffix(".git")
+    repository = {"name": name, "url": url, "branch": branch, "path": path}
+    repository |= {"connection": connection} if connection else {}
+    document = {**repository, "catalogue": True, "namespaces": [namespace]}
+    with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
+        plan = client.repositories.preview({"repository": document})  # fails if it is unreachable
+        client.request("POST", "/api/v1/repositories", document=document)
+    for change in plan["changes"]:
+        write(f"{change['resource'].partition('/')[2]} will be published")
+    for text in (*plan["faults"], *plan["warnings"]):
+        print_warning(text)
+    write(f"catalogue {name} added; for its state, run: chronosctl config repository status {name}")
 
 
 # ---- helpers ------------------------------------------------------------------------------------
@@ -374,3 +433,20 @@ def _request(
         "namespace": namespace or home_namespace(),
         "version": version or "",
     }
+
+
+def _add_code(
+    client: ApiClient,
+    request: types.TemplateRequest,
+    template: str,
+    folder: Path | None,
+    *,
+    dry_run: bool,
+) -> None:
+    """Pack a folder, and make it the code of the requested job."""
+    if folder is None:
+        return
+    document: dict[str, Any] = {**request, "template": template, "code": str(folder)}
+    document["name"] = request.get("name") or split_ref(template)[1]
+    pack_code(client, [FileDocument(document, "--code")], dry_run=dry_run)
+    request["code"] = document["code"]

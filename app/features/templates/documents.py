@@ -5,11 +5,10 @@ from __future__ import annotations
 from typing import cast
 
 from app.features.templates import schemas
+from app.features.templates.instances import TemplateInstance, stored_template_values
 from app.features.templates.marketplace import (
     BUILT_IN,
     CatalogEntry,
-    TemplateInstance,
-    stored_template_values,
 )
 from engine.core.clock import rfc3339
 from engine.model.templates.template import Template

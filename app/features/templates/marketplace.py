@@ -1,46 +1,36 @@
-"""The catalog of job templates, both built in and published by namespaces.
-
-A job created from a template records the template, its version and the supplied values in its tags,
-so an installed template needs no record other than the job.
-"""
+"""The catalog of job templates, both built in and published by namespaces."""
 
 from __future__ import annotations
 
-import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Final, Literal, TypeAlias
-from urllib.parse import parse_qsl, quote, quote_plus, urlencode
+from typing import Final, TypeAlias
 
 from app.features.templates.everyday_words import everyday_words
 from app.formats.definitions import read_yaml
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.credentials.redaction import HIDDEN, redacted_url
-from engine.model.jobs.document import Defaults, parse_job
-from engine.model.jobs.job import TEMPLATE_TAG, Document, Job, JobSpec, Webhook
 from engine.model.templates.template import (
     FEATURED,
+    SHARED,
     PublishedTemplate,
     Template,
-    VariableType,
     version_order,
 )
 from engine.model.templates.template_document import parse_template
-from engine.model.templates.template_rendering import as_text, render_template
-from engine.model.validation.texts import convert_texts
+from engine.model.validation.reader import one_of
+from engine.model.validation.texts import convert_texts, texts_in
 
 FOLDER: Final = Path(__file__).parents[3] / "data" / "templates"
 LIBRARIES: Final = FOLDER / "lib"
 _INCLUDE: Final = re.compile(r"^#include ([a-z0-9-]+\.sh)\n", re.MULTILINE)
-VERSION_TAG: Final = "chronos-template-version"
-VALUES_TAG: Final = "chronos-template-values"
-TAGS: Final = (TEMPLATE_TAG, VERSION_TAG, VALUES_TAG)
-REDACT_LENGTH_MIN: Final = 6
 BUILT_IN: Final = ""
 """The namespace value of built-in templates, which belong to no namespace."""
+_PLANNED: Final[ContextVar[tuple[tuple[str, Template], ...]]] = ContextVar("planned", default=())
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +52,15 @@ class CatalogEntry:
             return self.newest
         return next((template for template in self.versions if template.version == number), None)
 
+    def news(self, old: str, new: str) -> list[dict[str, str]]:
+        """Return the release notes of the versions after `old`, up to and including `new`."""
+        first, last = (version_order(number) or () for number in (old, new))
+        return [
+            {"version": template.version, "changes": template.changes}
+            for template in self.versions
+            if first < (version_order(template.version) or ()) <= last
+        ]
+
 
 @lru_cache(maxsize=1)
 def built_in() -> tuple[CatalogEntry, ...]:
@@ -71,13 +70,36 @@ def built_in() -> tuple[CatalogEntry, ...]:
 
 def _read_entry(path: Path) -> CatalogEntry:
     documents = read_yaml(path.read_text(encoding="utf-8"), path.name)
-    versions = (parse_template(convert_texts(document, _with_libraries)) for document in documents)
-    return CatalogEntry(BUILT_IN, tuple(versions))
+    return CatalogEntry(BUILT_IN, tuple(map(read_template, documents)))
+
+
+def read_template(document: object) -> Template:
+    """Parse a template, and replace each line `#include NAME.sh` with that shell library.
+
+    Raises:
+        InvalidDocument: the template is invalid, or includes a library that does not exist.
+    """
+    InvalidDocument.raise_if_any(
+        [
+            Problem(path, f"includes {name}, which does not exist", one_of(name, _libraries()))
+            for path, text in texts_in(document)
+            for name in _INCLUDE.findall(text)
+            if name not in _libraries()
+        ]
+    )
+    return parse_template(convert_texts(document, _with_libraries))
+
+
+@lru_cache(maxsize=1)
+def _libraries() -> dict[str, str]:
+    return {path.name: path.read_text(encoding="utf-8") for path in sorted(LIBRARIES.glob("*.sh"))}
 
 
 def _with_libraries(script: str) -> str:
-    """Replace each line `#include NAME.sh` with that shell library, so that a job needs no file."""
-    return _INCLUDE.sub(lambda line: (LIBRARIES / line[1]).read_text(encoding="utf-8"), script)
+    def library(line: re.Match[str]) -> str:
+        return _with_libraries(_libraries()[line[1]]) if line[1] in _libraries() else line[0]
+
+    return _INCLUDE.sub(library, script)
 
 
 @lru_cache(maxsize=4096)
@@ -85,7 +107,8 @@ def _read_published(published: PublishedTemplate) -> Template | None:
     """Parse a published template version, or return None if this release rejects it."""
     try:
         (document,) = read_yaml(published.text, is_kept=True)
-        return parse_template(document)
+        # An earlier release accepted any `#include` line as a comment.
+        return parse_template(convert_texts(document, _with_libraries))
     except (InvalidDocument, ValueError):
         return None
 
@@ -113,12 +136,31 @@ def by_name(shelves: Iterable[CatalogEntry]) -> Index:
 
 
 def find(index: Index, ref: str, namespace: str = BUILT_IN) -> CatalogEntry | None:
-    """Look up a template, preferring the namespace's own to a built-in one."""
-    return index.get((namespace, ref)) or index.get((BUILT_IN, ref))
+    """Look up a template: the namespace's own, or else a built-in one, or else a shared one."""
+    return index.get((namespace, ref)) or index.get((BUILT_IN, ref)) or index.get((SHARED, ref))
+
+
+@contextmanager
+def planned_templates(templates: Iterable[tuple[str, Template]]) -> Iterator[None]:
+    """Let the dry runs in a block refer to unpublished versions, each given with its namespace."""
+    token = _PLANNED.set(tuple(templates))
+    try:
+        yield
+    finally:
+        _PLANNED.reset(token)
+
+
+def with_planned(index: Index) -> Index:
+    """Return an index that also has the versions of `planned_templates`."""
+    entries = dict(index)
+    for namespace, template in _PLANNED.get():
+        entry = entries.get((namespace, template.ref), CatalogEntry(namespace, ()))
+        entries[namespace, template.ref] = replace(entry, versions=(template, *entry.versions))
+    return entries
 
 
 def search(
-    shelves: Iterable[CatalogEntry],
+    shelves: Sequence[CatalogEntry],
     *,
     q: str = "",
     category: str = "",
@@ -131,10 +173,11 @@ def search(
     Among equal matches, featured templates come first, and then the order is by category and name.
     """
     words = q.casefold().split()
-    matches = []
+    matches, index = [], by_name(shelves)
     for shelf in shelves:
         template = shelf.newest
-        if namespace is not None and shelf.namespace not in (BUILT_IN, namespace):
+        is_usable = namespace is None or find(index, template.ref, namespace) is shelf
+        if not (is_usable or shelf.namespace == BUILT_IN):
             continue
         if (category and template.category != category) or (tag and tag not in template.tags):
             continue
@@ -152,161 +195,3 @@ def _match_score(template: Template, word: str) -> int:
         return 2
     others = everyday_words(template.category, template.tags)
     return int(word in f"{template.category} {template.description} {others}".casefold())
-
-
-# ---- jobs created from templates ----------------------------------------------------------------
-
-
-def job_from_template(
-    template: Template,
-    values: Mapping[str, Any],
-    *,
-    namespace: str = "default",
-    name: str = "",
-    enabled: bool | None = None,
-) -> Document:
-    """Fill a template with validated values, and return the job tagged with its origin."""
-    document = render_template(template, values) | {"namespace": namespace}
-    if name:
-        document["name"] = name
-    if enabled is not None:
-        document["enabled"] = enabled
-    document["tags"] = {**(document.get("tags") or {}), **origin_tags(template, values)}
-    return document
-
-
-def origin_tags(template: Template, values: Mapping[str, Any]) -> dict[str, str]:
-    """Return the tags that record which template and values a job was created from.
-
-    Only values that differ from the defaults are stored, so that the job picks up improved defaults
-    from later versions. Secrets are never stored, because tags are visible to everyone.
-    """
-    stored = {}
-    for variable in template.variables:
-        text = str(as_text(values[variable.name]))
-        secret = variable.type is VariableType.SECRET or (
-            variable.type is VariableType.URL and redacted_url(text) != text
-        )
-        if not secret and values[variable.name] != variable.default and text:
-            stored[variable.name] = text
-    tags = {TEMPLATE_TAG: template.ref, VERSION_TAG: template.version}
-    return {**tags, VALUES_TAG: urlencode(stored)} if stored else tags
-
-
-def stored_template_values(job: Job) -> dict[str, str]:
-    """Return the template values that are stored in a job's tags."""
-    return dict(parse_qsl(job.spec.tags.get(VALUES_TAG, ""), keep_blank_values=True))
-
-
-@dataclass(frozen=True, slots=True)
-class TemplateInstance:
-    """A job created from a template. `catalog_entry` is None if the template no longer exists."""
-
-    job: Job
-    ref: str
-    version: str
-    catalog_entry: CatalogEntry | None
-
-    @property
-    def state(self) -> Literal["current", "upgradable", "version_unknown", "gone"]:
-        """How the job's template version compares with the versions that are available."""
-        if self.catalog_entry is None:
-            return "gone"
-        if self.catalog_entry.version(self.version) is None or not self.version:
-            return "version_unknown"
-        newest = version_order(self.catalog_entry.newest.version) or ()
-        return "upgradable" if newest > (version_order(self.version) or ()) else "current"
-
-
-def template_instance(job: Job, index: Index) -> TemplateInstance | None:
-    """Return the template origin recorded in a job's tags, or None if there is none."""
-    ref = job.spec.tags.get(TEMPLATE_TAG)
-    if not ref:
-        return None
-    shelf = find(index, ref, job.namespace)
-    return TemplateInstance(job, ref, job.spec.tags.get(VERSION_TAG, ""), shelf)
-
-
-# ---- redaction ----------------------------------------------------------------------------------
-
-
-def template_secrets(template: Template, values: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return all encodings of the secret template values, longest first, for redaction."""
-    named = (
-        variable.name for variable in template.variables if variable.type is VariableType.SECRET
-    )
-    encodings = {
-        form for name in named if values.get(name) for form in _encodings(str(values[name]))
-    }
-    return tuple(sorted(encodings, key=len, reverse=True))
-
-
-def _encodings(secret: str) -> tuple[str, ...]:
-    """Return a secret as it appears in a header, URL path, query, form and JSON."""
-    in_json = json.dumps(secret, ensure_ascii=False)[1:-1]
-    return secret, quote(secret, "/%"), quote(secret, ""), quote_plus(secret), in_json
-
-
-def redact_template_secrets(tree: Any, secrets: Sequence[str]) -> Any:
-    """Return a document with the given secrets redacted from all of its strings.
-
-    A very short secret is only redacted where it is the whole string, because redacting every "x"
-    in a text would reveal the secret.
-    """
-
-    def redact(text: str) -> str:
-        for secret in secrets:
-            if len(secret) >= REDACT_LENGTH_MIN:
-                text = text.replace(secret, HIDDEN)
-        return HIDDEN if text in secrets else text
-
-    return convert_texts(tree, redact)
-
-
-def parse_template_job(
-    document: Mapping[str, Any], secrets: Sequence[str], defaults: Defaults
-) -> tuple[JobSpec, bool]:
-    """Validate a job created from a template, as the write service will.
-
-    Raises:
-        InvalidDocument: the job is invalid. Fields are prefixed with `job.`, and secrets are
-            redacted from the messages.
-    """
-    try:
-        return parse_job(document, defaults=defaults)
-    except InvalidDocument as error:
-        raise InvalidDocument(
-            Problem(
-                f"job.{problem.field}",
-                redact_template_secrets(problem.reason, secrets),
-                redact_template_secrets(problem.hint, secrets),
-            )
-            for problem in error.problems
-        ) from None
-
-
-def unredacted_webhook(webhook: Webhook) -> Document:
-    """Return a webhook with its secrets, for comparing and saving. Never display it."""
-    auth = webhook.auth
-    return {
-        "url": webhook.url,
-        "method": webhook.method,
-        "headers": dict(webhook.headers),
-        "body": webhook.body,
-        "auth": None
-        if auth is None
-        else {
-            "type": auth.type,
-            "username": auth.username,
-            "password": auth.password,
-            "token": auth.token,
-            "api_key": auth.api_key,
-            "header": auth.header,
-        },
-        "success_codes": list(webhook.success_codes),
-        "status_url": webhook.status_url,
-        "connection": webhook.connection,
-        "retry_codes": list(webhook.retry_codes),
-        "follow_redirects": webhook.follow_redirects,
-        "signing_keys": list(webhook.signing_keys),
-    } | ({} if webhook.whole_response is None else {"whole_response": webhook.whole_response})

@@ -33,7 +33,7 @@ from app.features.templates.marketplace import (
     BUILT_IN,
     CatalogEntry,
     by_name,
-    find,
+    read_template,
 )
 from app.features.templates.schemas import (
     TemplateDetail,
@@ -45,9 +45,6 @@ from app.formats.definitions import read_yaml
 from app.formats.document import with_quoted_text, write_yaml
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.templates.template_document import (
-    parse_template,
-)
 
 router = ApiRouter(
     prefix="/api/v1/templates",
@@ -81,18 +78,21 @@ async def publish_template(
         raise invalid(
             "template", f"contains {len(loaded)} documents", "send one template at a time"
         )
-    template = parse_template(loaded[0])
+    fields = loaded[0]
+    if isinstance(fields, dict) and fields.get("kind") == "template":  # as `apply` reads it
+        fields = {name: value for name, value in fields.items() if name != "kind"}
+        written = fields.pop("namespace", None)
+        if written and namespace and written != namespace:
+            raise invalid("namespace", f"{written!r:.60} differs from {namespace!r}", "remove one")
+        namespace, text = namespace or written, write_yaml(fields)
+    template = read_template(fields)
     text = with_quoted_text(text)  # the stored text is parsed again, by the oldest rules
-    target_namespace = namespace or "default"
-    # A custom template that is older than a built-in one of the same name still gets new versions.
-    existing = find(by_name(catalogue_of(services)), template.ref, target_namespace)
-    if existing is not None and existing.namespace == BUILT_IN:
-        reason = f"{template.ref} is the name of a built-in template"
-        problem = Problem("name", reason, "choose another name")
-        raise Refusal("CONFLICT", reason, [problem])
+    target_namespace = str(namespace or "default")
+    writes, actor = services.gate.writer(TemplateWrites), actor_of(request)
+    writes.check(template, namespace=target_namespace, actor=actor)
     if not dry_run:
-        await services.gate.writer(TemplateWrites).publish(
-            template, text, namespace=target_namespace, actor=actor_of(request), request_id=key
+        await writes.publish(
+            template, text, namespace=target_namespace, actor=actor, request_id=key
         )
     detail = template_detail(CatalogEntry(target_namespace, (template,)), template)
     if dry_run:

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final, Literal, NotRequired
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
+from app.features.executions.schemas import CodeReference
 from app.features.jobs.schemas import Fire, Job
 from engine.model.templates.template import CATEGORIES
 
@@ -92,6 +93,8 @@ class TemplateDocument(ResponseModel):
     """An https:// URL of the template's documentation."""
     variables: NotRequired[Annotated[dict[str, TemplateVariable], Field(default={})]]
     """The template's variables by name, at most 40."""
+    code: NotRequired[CodeReference]
+    """The folder in which the commands of its jobs run. In a file, a path relative to that file."""
     job: dict[str, Any]
     """A job or workflow document whose strings can contain {{variable}} placeholders."""
 
@@ -121,6 +124,7 @@ class TemplateRequest(ApiModel):
     namespace: str = ""
     enabled: bool | None = None
     version: str = ""
+    code: CodeReference | None = Field(None, description="The job's code, if it was uploaded.")
 
 
 class TemplatePreview(ResponseModel):
@@ -131,6 +135,8 @@ class TemplatePreview(ResponseModel):
     """The schedule, described in words."""
     next: list[Fire]
     name_taken: bool
+    document: NotRequired[dict[str, Any] | None]
+    """The same job as a short document that refers to the template."""
 
 
 class TemplateCheck(ResponseModel):
@@ -157,6 +163,15 @@ class TemplateInstance(ResponseModel):
     latest_version: str
     state: Literal["current", "upgradable", "version_unknown", "gone"]
     values: dict[str, str]
+
+
+class JobTemplate(TemplateInstance):
+    """The template of one job."""
+
+    document: dict[str, Any] | None
+    """The job as a short document that refers to the template. Null if that version is withdrawn,
+    or if the job has an edit that such a document cannot express.
+    """
 
 
 class TemplateInstances(ResponseModel):

@@ -12,32 +12,43 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal
 
-from app.features.templates.marketplace import (
-    TAGS,
+from app.features.templates.inference import infer_values
+from app.features.templates.instances import (
     TemplateInstance,
+    check_secrets_stay,
+    installed_values,
     job_from_template,
     origin_tags,
-    parse_template_job,
-    redact_template_secrets,
+    secret_values,
+    secrets_to_store,
     stored_template_values,
-    template_secrets,
     unredacted_webhook,
 )
+from app.features.templates.redaction import (
+    parse_template_job,
+    redact_template_secrets,
+    template_secrets,
+)
+from app.writes.jobs import TemplateSecrets
+from app.writes.secret_holders import credentials_with, hidden_credentials
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.credentials.hosts import HostPort, host_port_of
 from engine.model.credentials.redaction import (
     HIDDEN,
     is_secret_reference,
     redacted_headers,
     redacted_url,
 )
+from engine.model.jobs.code import code_document
 from engine.model.jobs.document import Defaults, job_document
-from engine.model.jobs.job import Document, Job, WebhookAuth
+from engine.model.jobs.job import TEMPLATE_TAGS, Document, Job, WebhookAuth
 from engine.model.jobs.target_document import auth_document
 from engine.model.jobs.upgrade_fields import without_upgrade_values
-from engine.model.templates.template import Template, Variable, VariableType
-from engine.model.templates.template_document import sample_values, validate_template_values
-from engine.model.templates.template_rendering import recover_values
+from engine.model.templates.template import Template, Variable
+from engine.model.templates.template_document import (
+    check_paths,
+    sample_values,
+    validate_template_values,
+)
 
 if TYPE_CHECKING:
     from app.features.templates.schemas import TemplateChange
@@ -45,7 +56,7 @@ if TYPE_CHECKING:
 
 Side = Literal["mine", "theirs"]
 SIDES: Final = ("mine", "theirs")
-ATOMIC_FIELDS: Final = frozenset({"webhook.auth"})
+ATOMIC_FIELDS: Final = frozenset({"webhook.auth", "code"})
 """Fields that are merged as a unit, because mixing two credentials would break both."""
 _TARGET_FIELDS: Final = ("webhook", "dispatch")
 _NOT_COMPARED: Final = frozenset(
@@ -122,9 +133,9 @@ class UpgradePlan:
     needs: list[tuple[Variable, str]] = field(default_factory=list)
     values: Mapping[str, Any] = field(default_factory=dict)
     """The values that were set before the upgrade."""
-    entered: Mapping[str, str] = field(default_factory=dict)
-    """The values that the user supplied, as they are recovered from the job."""
+    stored_secrets: TemplateSecrets | None = None
     secrets: tuple[str, ...] = ()
+    """The texts to redact."""
     document: Document = field(default_factory=dict)
 
     @property
@@ -149,8 +160,7 @@ def plan_upgrade(
     Args:
         instance: the job. Its template must still have the version that the job was created from.
         new: the target version. It may be the current version, to change only the values.
-        supplied: values that cannot be recovered from the job or should change. `***` keeps the
-            current value.
+        supplied: the values that are missing or should change. `***` keeps the current value.
         decided: the winning side for each conflicting field. `*` covers all other conflicts.
         defaults: the defaults that the write service applies to omitted job fields.
         unset: the variables that return to their defaults.
@@ -160,12 +170,11 @@ def plan_upgrade(
     Raises:
         InvalidDocument: a value or a conflict resolution is invalid.
     """
-    assert instance.catalog_entry is not None, "a job cannot be upgraded without its template"
-    old = instance.catalog_entry.version(instance.version)
+    old = instance.template
     assert old is not None, "an upgrade needs the job's original template version"
     job = instance.job
     explicit = {key: value for key, value in supplied.items() if value not in (None, "", HIDDEN)}
-    original = _original_values(old, job)
+    original = installed_values(old, job)
     if adopt_edits:
         with suppress(InvalidDocument):  # an invalid value is reported below
             original |= _edited_values(old, _stand_ins(old) | original, job, defaults)
@@ -175,7 +184,7 @@ def plan_upgrade(
             old=old, new=new, needs=needs, values=original, secrets=template_secrets(old, original)
         )
     # An optional variable without an original value had its default, whatever is supplied now.
-    required = {variable.name for variable in old.variables if _must_be_given(variable)}
+    required = {variable.name for variable in old.variables if variable.must_be_given}
     given_again = {name: value for name, value in explicit.items() if name in required}
     before = validate_template_values(old, given_again | original)
     new_values = {
@@ -200,47 +209,27 @@ def plan_upgrade(
             _put(merged, name, winner.get(name, ABSENT))
         if "conflict" not in outcomes:  # until then, the user needs to see both targets
             changes = [each for each in changes if each.kind == kind or not _is_target(each)]
-    entered = {name: text for name, text in recover_values(new, theirs).items() if name in explicit}
-    if explicit and _server_of(mine) != _server_of(merged):
-        # Resolving a conflict with `mine` keeps the stored secret, even if a new one was given.
-        is_decided = all(change.kind != "conflict" for change in changes)
-        sent = recover_values(new, merged) if is_decided else {}
-        kept = {
-            name: value
-            for name, value in original.items()
-            if name not in (*explicit, *unset) or sent.get(name) == value != entered.get(name)
-        }
-        _check_secrets_stay(new, kept, may_move_secret)
+    check_paths(new, after, has_code="code" in merged)
+    if new.code and merged.get("code") == {"digest": new.code.digest}:
+        merged["code"] = code_document(new.code)
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
     secrets = (*template_secrets(new, after), *template_secrets(old, before))
-    return UpgradePlan(
-        old=old,
-        new=new,
-        changes=changes,
-        values=original,
-        entered=entered,
-        secrets=secrets,
-        document=merged,
+    plan = UpgradePlan(
+        old=old, new=new, changes=changes, values=original, secrets=secrets, document=merged
     )
-
-
-def _server_of(document: Document) -> HostPort | None:
-    return host_port_of((document.get("webhook") or {}).get("url", ""))
-
-
-def _check_secrets_stay(
-    template: Template, kept: Mapping[str, Any], may_move: Callable[[str], bool]
-) -> None:
-    """Refuse to send a stored secret to a server that the user chose, as an ordinary edit does."""
-    InvalidDocument.raise_if_any(
-        [
-            Problem(f"values.{name}", "was given for another server", "give it again")
-            for name, value in kept.items()
-            if template_secrets(template, {name: value})
-            and not (is_secret_reference(value) or may_move(value))
-        ]
-    )
+    if plan.conflicts:  # it cannot be saved yet
+        return plan
+    spec, _ = parse_template_job(merged, secrets, defaults, job, "")
+    sent = set(hidden_credentials(spec.webhook))
+    kept = {}
+    for name, text in secret_values(old, original).items():
+        # Resolving a conflict with `mine` keeps the stored secret, even if a new one was given.
+        is_still_used = after.get(name) == text or not sent.isdisjoint(credentials_with(job, text))
+        if is_still_used and explicit.get(name) != text:
+            kept[name] = text
+    check_secrets_stay(job, spec, kept, may_move_secret)
+    return replace(plan, stored_secrets=secrets_to_store(new, after, explicit, spec))
 
 
 def _is_target(change: Change) -> bool:
@@ -250,7 +239,7 @@ def _is_target(change: Change) -> bool:
 def _stand_ins(template: Template) -> dict[str, Any]:
     """Return samples for the required variables, for a job from which some cannot be recovered."""
     samples = sample_values(template)
-    return {each.name: samples[each.name] for each in template.variables if _must_be_given(each)}
+    return {each.name: samples[each.name] for each in template.variables if each.must_be_given}
 
 
 def _edited_values(
@@ -268,9 +257,7 @@ def _edited_values(
 
     # Values are stored in tags, so they are taken only from what everyone may see.
     visible = redact_template_secrets(job_document(job), template_secrets(template, values))
-    before, now = (
-        recover_values(template, _labels_as_text(tree)) for tree in (render({}), visible)
-    )
+    before, now = (infer_values(template, _labels_as_text(tree)) for tree in (render({}), visible))
     found = {
         name: text
         for name, text in now.items()
@@ -294,45 +281,23 @@ def _labels_as_text(tree: Any, key: str = "") -> Any:
     return {name: _labels_as_text(value, name) for name, value in tree.items()}
 
 
-def _original_values(old: Template, job: Job) -> dict[str, Any]:
-    """Recover the template values that a job was created with, from its tags or its fields."""
-    recovered = recover_values(old, _unredacted_document(job, job_document(job)))
-    stored = stored_template_values(job)
-    values: dict[str, Any] = {}
-    for variable in old.variables:
-        if variable.name in stored:
-            values[variable.name] = stored[variable.name]
-        elif recovered.get(variable.name) and (_is_hidden(variable) or _must_be_given(variable)):
-            values[variable.name] = recovered[variable.name]
-    return values
-
-
-def _is_hidden(variable: Variable) -> bool:
-    """Return whether a template variable may be secret, and so absent from a job's tags."""
-    return variable.type in (VariableType.SECRET, VariableType.URL)
-
-
 def _missing_variables(
     old: Template, new: Template, original: Mapping[str, Any], explicit: Mapping[str, Any]
 ) -> Iterator[tuple[Variable, str]]:
     """Yield the required template variables that have no value, each with why it is needed."""
     covered = {*original, *explicit}
     for variable in (*new.variables, *old.variables):
-        if variable.name in covered or not _must_be_given(variable):
+        if variable.name in covered or not variable.must_be_given:
             continue
         covered.add(variable.name)
         previous = old.variable(variable.name)
-        is_new = previous is None or not _must_be_given(previous)
+        is_new = previous is None or not previous.must_be_given
         yield (
             variable,
             f"is new in version {new.version}"
             if is_new
             else "cannot be recovered from the job; give it again",
         )
-
-
-def _must_be_given(variable: Variable) -> bool:
-    return variable.required and variable.default in (None, "")
 
 
 def _values_for(template: Template, values: Mapping[str, Any]) -> dict[str, Any]:
@@ -372,11 +337,15 @@ def _unredacted_document(job: Job, document: Document) -> Document:
     fields = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
     if isinstance(fields.get("webhook"), Mapping):
         fields["webhook"] = fields["webhook"] | unredacted_webhook(job.spec.webhook)
+    if job.spec.code:  # the same files at another commit are no change
+        fields["code"] = {"digest": job.spec.code.digest}
     return fields
 
 
 def _without_origin(document: Document) -> Document:
-    tags = {name: text for name, text in document.get("tags", {}).items() if name not in TAGS}
+    tags = {
+        name: text for name, text in document.get("tags", {}).items() if name not in TEMPLATE_TAGS
+    }
     return {**document, "tags": tags}
 
 
@@ -441,7 +410,7 @@ def _path_keys(document: Any, path: str) -> list[str]:
 def redacted_values(plan: UpgradePlan, job: Job) -> dict[str, str]:
     """Return the values before an upgrade. One that contains a secret is hidden as a whole."""
     # A value that is not in the tags may have been recovered from a credential.
-    visible = recover_values(
+    visible = infer_values(
         plan.old, _labels_as_text(redact_template_secrets(job_document(job), plan.secrets))
     )
     stored = stored_template_values(job)

@@ -1,4 +1,4 @@
-"""REST route that upgrades a job to another version of its template."""
+"""REST routes that show a job's template, and upgrade the job to another version of it."""
 
 from __future__ import annotations
 
@@ -14,20 +14,18 @@ from app.api.body import (
 from app.api.deps import Key, actor_of, confirm_read, job_response, services_of
 from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
-from app.api.problems import Refusal, Reply, answer, invalid, not_found
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.templates.api_common import catalogue_of, reject_unknown_fields
-from app.features.templates.marketplace import (
-    TemplateInstance,
-    by_name,
-    redact_template_secrets,
-    template_instance,
-)
+from app.features.templates.documents import instance_document
+from app.features.templates.instances import TemplateInstance, template_instance
+from app.features.templates.marketplace import by_name
+from app.features.templates.redaction import redact_template_secrets
 from app.features.templates.schemas import (
+    JobTemplate,
     TemplateUpgrade,
     UpgradeRequest,
 )
-from app.features.templates.secret_holders import may_move_secret
 from app.features.templates.upgrade import (
     UpgradePlan,
     plan_upgrade,
@@ -35,9 +33,10 @@ from app.features.templates.upgrade import (
     redacted_values,
 )
 from app.node.services import Services
+from app.writes.secret_holders import may_move_secret
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Job as StoredJob
-from engine.model.templates.template import Template, version_order
+from engine.model.templates.template import Template
 from engine.model.templates.template_document import (
     variable_document,
 )
@@ -49,6 +48,18 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 _UPGRADE_KEYS: Final = ("values", "version", "dry_run", "resolve", "unset", "adopt_edits")
+
+
+@router.get("/{ref:jobref}/template", responses=errors(404))
+async def read_job_template(request: Request, ref: str) -> Reply[JobTemplate]:
+    """Show the template, the version and the values of a job."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    instance = template_instance(job, by_name(catalogue_of(services)))
+    if instance is None:
+        raise Refusal("NOT_FOUND", f"job {job.name} was not created from a template")
+    document = services.context.hooks.template_form(job)
+    return fetched(request, {**instance_document(instance), "document": document})
 
 
 @router.post(
@@ -116,7 +127,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         request_id=key,
         if_version=job.version,
         comment=f"template {instance.ref} {plan.old.version} to {plan.new.version}",
-        entered=plan.entered,
+        secrets=plan.stored_secrets,
     )
     return answer(_plan_document(services, instance, plan, changed))
 
@@ -145,7 +156,7 @@ def _instance(services: Services, job: StoredJob) -> TemplateInstance:
         raise not_found(
             "template", instance.ref, "publish the template again, or edit the job manually"
         )
-    if instance.catalog_entry.version(instance.version) is None or not instance.version:
+    if instance.template is None:
         reason = f"version {instance.version!r} of {instance.ref} is no longer stored"
         hint = (
             "edit the job manually: without that version, local edits cannot be separated "
@@ -192,19 +203,12 @@ def _plan_document(
     services: Services, instance: TemplateInstance, plan: UpgradePlan, job: StoredJob
 ) -> TemplateUpgrade:
     assert instance.catalog_entry is not None, "the caller has checked that the template exists"
-    news = [
-        {"version": template.version, "changes": template.changes}
-        for template in instance.catalog_entry.versions
-        if (version_order(plan.old.version) or ())
-        < (version_order(template.version) or ())
-        <= (version_order(plan.new.version) or ())
-    ]
     return {
         "job": redact_template_secrets(job_response(services, job), plan.secrets),
         "template": instance.ref,
         "from_version": plan.old.version,
         "to_version": plan.new.version,
-        "news": news,
+        "news": instance.catalog_entry.news(plan.old.version, plan.new.version),
         "values": redacted_values(plan, instance.job),
         "changes": redacted_changes(plan),
         "conflicts": plan.conflicts,

@@ -2634,6 +2634,11 @@ class AsyncJobs(AsyncAsking):
         )
         return result
 
+    async def read_template(self, ref: str) -> types.JobTemplate:
+        """Show the template, the version and the values of a job."""
+        result: types.JobTemplate = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/template")
+        return result
+
     async def trigger(
         self,
         ref: str,
@@ -3907,7 +3912,7 @@ class AsyncTemplates(AsyncAsking):
         tag: str | None = None,
         namespace: str | None = None,
     ) -> types.Templates:
-        """List the built-in templates, and the custom templates of one or all namespaces.
+        """List all templates, or those that one namespace can use.
 
         Args:
             q: Words to search for in the template's name, title, tags or description.

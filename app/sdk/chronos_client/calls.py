@@ -2594,6 +2594,11 @@ class Jobs(Asking):
         )
         return result
 
+    def read_template(self, ref: str) -> types.JobTemplate:
+        """Show the template, the version and the values of a job."""
+        result: types.JobTemplate = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/template")
+        return result
+
     def trigger(
         self,
         ref: str,
@@ -3849,7 +3854,7 @@ class Templates(Asking):
         tag: str | None = None,
         namespace: str | None = None,
     ) -> types.Templates:
-        """List the built-in templates, and the custom templates of one or all namespaces.
+        """List all templates, or those that one namespace can use.
 
         Args:
             q: Words to search for in the template's name, title, tags or description.

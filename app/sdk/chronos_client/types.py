@@ -266,6 +266,7 @@ class AppliedDocument(TypedDict):
     """Whether writing this unchanged job would record that the caller knows its secret."""
     missing: NotRequired[list[str]]
     """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
+    upgrade: NotRequired[PlannedUpgrade]
     before: NotRequired[dict[str, Any] | None]
     after: NotRequired[dict[str, Any] | None]
 
@@ -3453,6 +3454,13 @@ class EditedJob(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
@@ -5010,6 +5018,13 @@ class Job(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
@@ -5119,7 +5134,7 @@ class JobCost(TypedDict):
 
 
 class JobDocument(TypedDict):
-    """The user-editable fields of a job. Set one of `command`, `url`, `webhook` and `dispatch`."""
+    """The user-editable fields of a job. Set a `template`, or one of the kinds of target."""
 
     name: str
     """The job's name, unique within its namespace."""
@@ -5224,6 +5239,13 @@ class JobDocument(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
@@ -5317,6 +5339,8 @@ class JobDocumentPatch(TypedDict):
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]
+    template: NotRequired[str | None]
+    values: NotRequired[dict[str, Any] | None]
     code: NotRequired[CodeReferencePatch | None]
     keep_log: NotRequired[bool | None]
     compatibility: NotRequired[
@@ -5459,6 +5483,13 @@ class JobOptions(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
@@ -5614,6 +5645,25 @@ class JobStats(TypedDict):
     notice: NotRequired[str]
     """A warning if runs that the result should cover are only in cold storage."""
     series: list[dict[str, Any]]
+
+
+class JobTemplate(TypedDict):
+    """The template of one job."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    enabled: bool
+    template: str
+    title: str
+    version: str
+    latest_version: str
+    state: Literal["current", "upgradable", "version_unknown", "gone"]
+    values: dict[str, str]
+    document: dict[str, Any] | None
+    """The job as a short document that refers to the template. Null if that version is
+    withdrawn, or if the job has an edit that such a document cannot express.
+    """
 
 
 class JobCaptureRequest(TypedDict):
@@ -6132,6 +6182,13 @@ class ListedJob(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
@@ -7492,6 +7549,16 @@ class PlannedNight(TypedDict):
     """Orders that only the start times ensure. Edit a job's `dependencies` to declare one."""
     before: ReplayedNights
     after: ReplayedNights
+
+
+class PlannedUpgrade(TypedDict):
+    """A job's change from one version of its template to another."""
+
+    template: str
+    from_version: str
+    to_version: str
+    news: list[dict[str, str]]
+    """The `version` and `changes` of each template version that the upgrade includes."""
 
 
 class BinResponse(TypedDict):
@@ -9299,6 +9366,10 @@ class Repository(TypedDict):
     """The namespaces that the repository's documents may use. * allows all namespaces and
     cluster-wide resources.
     """
+    catalogue: NotRequired[bool]
+    """Whether only the repository's templates are used. They are published in its namespace,
+    and all other documents are ignored.
+    """
     interval: NotRequired[str]
     """How often to poll the repository for commits. A webhook triggers a sync sooner."""
     webhook: NotRequired[
@@ -9381,6 +9452,10 @@ class RepositoryRequest(TypedDict):
     """The namespaces that the repository's documents may use. * allows all namespaces and
     cluster-wide resources.
     """
+    catalogue: NotRequired[bool]
+    """Whether only the repository's templates are used. They are published in its namespace,
+    and all other documents are ignored.
+    """
     interval: NotRequired[str]
     """How often to poll the repository for commits. A webhook triggers a sync sooner."""
     webhook: NotRequired[
@@ -9427,6 +9502,7 @@ class RepositoryRequestPatch(TypedDict):
     branch: NotRequired[str | None]
     path: NotRequired[str | None]
     namespaces: NotRequired[list[str] | None]
+    catalogue: NotRequired[bool | None]
     interval: NotRequired[str | None]
     webhook: NotRequired[
         Literal[""]
@@ -9470,7 +9546,7 @@ class RepositoryStatus(TypedDict):
     fault: str
     """Former name of `error`."""
     resources: int
-    """Number of jobs and resources in the cluster that came from this repository."""
+    """Number of jobs, resources and templates in the cluster that came from this repository."""
     things: int
     """Former name of `resources`."""
     removing: list[str]
@@ -11625,6 +11701,10 @@ class TemplateDetail(TypedDict):
     """An https:// URL of the template's documentation."""
     variables: NotRequired[dict[str, TemplateVariable]]
     """The template's variables by name, at most 40."""
+    code: NotRequired[CodeReference]
+    """The folder in which the commands of its jobs run. In a file, a path relative to that
+    file.
+    """
     job: dict[str, Any]
     """A job or workflow document whose strings can contain {{variable}} placeholders."""
     namespace: str | None
@@ -11669,6 +11749,10 @@ class TemplateDocument(TypedDict):
     """An https:// URL of the template's documentation."""
     variables: NotRequired[dict[str, TemplateVariable]]
     """The template's variables by name, at most 40."""
+    code: NotRequired[CodeReference]
+    """The folder in which the commands of its jobs run. In a file, a path relative to that
+    file.
+    """
     job: dict[str, Any]
     """A job or workflow document whose strings can contain {{variable}} placeholders."""
 
@@ -11704,6 +11788,8 @@ class TemplatePreview(TypedDict):
     """The schedule, described in words."""
     next: list[Fire]
     name_taken: bool
+    document: NotRequired[dict[str, Any] | None]
+    """The same job as a short document that refers to the template."""
 
 
 class TemplateRequest(TypedDict):
@@ -11714,6 +11800,8 @@ class TemplateRequest(TypedDict):
     namespace: NotRequired[str]
     enabled: NotRequired[bool | None]
     version: NotRequired[str]
+    code: NotRequired[CodeReference | None]
+    """The job's code, if it was uploaded."""
 
 
 class TemplateUpgrade(TypedDict):
@@ -11736,10 +11824,11 @@ class TemplateVariable(TypedDict):
     """A variable in a job template, and the values that it accepts."""
 
     type: NotRequired[
-        Literal["string", "integer", "boolean", "enum", "url", "cron", "duration", "secret"]
+        Literal["string", "integer", "boolean", "enum", "url", "path", "cron", "duration", "secret"]
     ]
     """Type of the variable. A string has at most 4,096 characters. A url has its trailing slash
-    removed. A secret is a single line and is never displayed.
+    removed. A path is absolute, or relative to the job's code. A secret is a single line and
+    is never displayed.
     """
     title: NotRequired[str]
     description: NotRequired[str]
@@ -13125,6 +13214,13 @@ class Workflow(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
@@ -13321,6 +13417,13 @@ class WorkflowDocument(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
@@ -13432,6 +13535,8 @@ class WorkflowDocumentPatch(TypedDict):
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]
+    template: NotRequired[str | None]
+    values: NotRequired[dict[str, Any] | None]
     code: NotRequired[CodeReferencePatch | None]
     keep_log: NotRequired[bool | None]
     compatibility: NotRequired[

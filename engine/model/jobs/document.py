@@ -36,6 +36,7 @@ from engine.model.jobs.job import (
     COMMAND,
     COMMAND_PROTOCOLS,
     HEARTBEAT,
+    TEMPLATE_TAGS,
     WORKFLOW,
     AfterLastRun,
     Concurrency,
@@ -52,7 +53,7 @@ from engine.model.jobs.job import (
     WindowStart,
 )
 from engine.model.jobs.region_config import read_region_config, region_config_document
-from engine.model.jobs.short_form import expanded, lacks_own_schedule
+from engine.model.jobs.short_form import expanded, lacks_own_schedule, refers_to_template
 from engine.model.jobs.target_document import read_target, target_document
 from engine.model.jobs.upgrade_fields import with_upgrade_fields
 from engine.model.machine import Machine
@@ -119,6 +120,9 @@ def parse_job(
     Raises:
         InvalidDocument: the document is invalid, with a field path, reason and hint for each error.
     """
+    if refers_to_template(document):
+        hint = "create the job with chronosctl apply, or with the API for jobs"
+        raise InvalidDocument([Problem("template", "cannot be used here", hint)])
     problems: list[Problem] = []
     document = _with_schedule_expression(document, stored, problems)
     reader = Reader(expanded(document, enabled=stored is None or stored.enabled), "", problems)
@@ -186,6 +190,8 @@ def parse_job(
         latest_only=reader.flag("latest_only", False),
         code=read_code(reader, stored.spec.code if stored else None),
     )
+    if stored and stored.spec.template_secrets is not None and _is_filled_alike(spec, stored.spec):
+        spec = structs.replace(spec, template_secrets=stored.spec.template_secrets)
     says_inherited = reader.flag("inherits_covers", False)
     if spec.follows_upstream:
         spec = _as_follower(reader, spec, stored, says_inherited=says_inherited)
@@ -230,6 +236,12 @@ def parse_job(
     reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA, *misplaced))
     InvalidDocument.raise_if_any(problems)
     return spec, enabled
+
+
+def _is_filled_alike(spec: JobSpec, stored: JobSpec) -> bool:
+    """Return whether an edit leaves a job's template, its values and the request as they are."""
+    has_same_tags = all(spec.tags.get(tag) == stored.tags.get(tag) for tag in TEMPLATE_TAGS)
+    return has_same_tags and (spec.webhook, spec.target) == (stored.webhook, stored.target)
 
 
 def _with_schedule_expression(

@@ -80,7 +80,17 @@ _JOB: Final = _StructInterner(
     Job, {"id", "spec", "enabled", "version", "generation", "updated_at", "ping_key"}
 )
 _SPEC: Final = _StructInterner(
-    JobSpec, {"name", "webhook", "report", "target", "steps", "inputs", "schedule_inputs"}
+    JobSpec,
+    {
+        "name",
+        "webhook",
+        "report",
+        "target",
+        "steps",
+        "inputs",
+        "schedule_inputs",
+        "template_secrets",
+    },
 )
 _WEBHOOK: Final = _StructInterner(Webhook, {"url"})
 _NONE: Final[Mapping[JobId, JobId]] = {}

@@ -291,6 +291,8 @@ class JobSpec(Value, frozen=True, kw_only=True):
         inherits_covers: whether a follower's `covers` is such a copy too.
         latest_only: whether a repair runs only the job's latest fire time.
         code: the folder in which the job's commands run.
+        template_secrets: the values of the job's template that its tags must not show, by
+            variable. None if the request is not known to be filled in with them.
         compatibility: the behaviors of earlier releases that the job relies on, ordered by name.
         set_by_upgrade: the fields that still have the value that an upgrade wrote.
     """
@@ -346,6 +348,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     inherits_covers: bool = False
     latest_only: bool = False
     code: Code | None = None
+    template_secrets: dict[str, str] | None = None
     compatibility: tuple[Behavior, ...] = ()
     set_by_upgrade: tuple[str, ...] = ()
 
@@ -549,6 +552,10 @@ class JobSpec(Value, frozen=True, kw_only=True):
 
 TEMPLATE_TAG: Final = "chronos-template"
 """The tag that names the template from which a job was created."""
+VERSION_TAG: Final = "chronos-template-version"
+VALUES_TAG: Final = "chronos-template-values"
+TEMPLATE_TAGS: Final = (TEMPLATE_TAG, VERSION_TAG, VALUES_TAG)
+"""The stored form of a job's `template`, `version` and `values`, apart from its secrets."""
 
 
 class SecretHolder(Value, frozen=True, kw_only=True):

@@ -28,6 +28,11 @@ PERIOD_DEFAULTS: Final[dict[str, Any]] = {
 """With `covers` or without a schedule, every fire time gets its run, one after the other."""
 
 
+def refers_to_template(document: object) -> bool:
+    """Return whether a job document has `template`, `version` and `values` instead of a target."""
+    return isinstance(document, Mapping) and document.get("template") is not None
+
+
 def lacks_own_schedule(document: Mapping[str, Any]) -> bool:
     """Return whether a job document takes its fire times from the jobs that it depends on."""
     if not isinstance(document, Mapping):

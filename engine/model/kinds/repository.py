@@ -41,6 +41,9 @@ class RepositorySpec(Spec):
     ] = ("default",)
     """The namespaces that the repository's documents may use. * allows all namespaces and
     cluster-wide resources."""
+    catalogue: bool = False
+    """Whether only the repository's templates are used. They are published in its namespace, and
+    all other documents are ignored."""
     interval: Duration = "1m"
     """How often to poll the repository for commits. A webhook triggers a sync sooner."""
     webhook: Literal[""] | SenderName = ""
@@ -101,6 +104,8 @@ class RepositorySpec(Spec):
             raise ValueError("forge needs a connection that provides its token")
         if self.drift == "offer" and not self.forge:
             raise ValueError("drift: offer needs forge: github, gitlab or gitea")
+        if self.catalogue and len(self.namespaces) > 1:
+            raise ValueError("a catalogue has one namespace; all can use the templates of default")
         if self.forge_connection and not self.forge:
             raise ValueError("forge_connection needs forge: github, gitlab or gitea")
         return self
@@ -109,6 +114,13 @@ class RepositorySpec(Spec):
     def connections(self) -> tuple[str, ...]:
         """The connections that the repository refers to."""
         return tuple(filter(None, dict.fromkeys((self.connection, self.forge_connection))))
+
+    @property
+    def catalogue_namespace(self) -> str:
+        """The namespace in which a catalogue's templates are published, or "" for no catalogue."""
+        if not self.catalogue:
+            return ""
+        return "default" if EVERYWHERE in self.namespaces else self.namespaces[0]
 
     def uses(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces of the repository's connections."""

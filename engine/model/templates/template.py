@@ -11,6 +11,7 @@ from msgspec import UNSET, UnsetType
 
 from engine.core.ids import Instant
 from engine.model.credentials.references import REFERENCE
+from engine.model.jobs.code import Code
 from engine.model.jobs.job import Document
 
 CATEGORIES: Final = (
@@ -25,6 +26,8 @@ CATEGORIES: Final = (
 )
 FEATURED: Final = "featured"
 """The tag of the templates that the marketplace lists first."""
+SHARED: Final = "default"
+"""The namespace whose templates every namespace can use."""
 _VERSION: Final = re.compile(r"(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})")
 
 
@@ -58,6 +61,17 @@ class Variable:
     most: int | str | None = None
     choices: tuple[str | int, ...] = ()
 
+    @property
+    def must_be_given(self) -> bool:
+        return self.required and self.default in (None, "")
+
+    @property
+    def value_if_omitted(self) -> Any:
+        """The variable's default, or else the empty value of its type."""
+        if self.default not in (None, ""):
+            return self.default
+        return {VariableType.INTEGER: 0, VariableType.BOOLEAN: False}.get(self.type, "")
+
     def is_reference(self, value: object) -> bool:
         """Return whether this is a secret variable whose value is only known when the job runs."""
         return self.type is VariableType.SECRET and bool(REFERENCE.fullmatch(str(value)))
@@ -81,6 +95,8 @@ class Template:
     changes: str = ""
     documentation: str = ""
     variables: tuple[Variable, ...] = field(default_factory=tuple)
+    code: Code | None = None
+    """The packed folder in which the commands of the template's jobs run."""
 
     @property
     def ref(self) -> str:
@@ -105,6 +121,8 @@ class PublishedTemplate:
     published_by: str
     is_demo: bool | UnsetType = UNSET
     """Set if the demo published it, and withdraws it."""
+    code: str | UnsetType = UNSET
+    """The hash of its code, which stays stored for as long as the version does."""
 
 
 def template_id(namespace: str, category: str, name: str) -> str:

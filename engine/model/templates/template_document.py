@@ -11,6 +11,7 @@ from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import CelUnavailable
+from engine.model.jobs.code import code_document, read_code
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Document
 from engine.model.templates.template import (
@@ -26,7 +27,7 @@ from engine.model.templates.template_rendering import (
     placeholders,
     render_template,
 )
-from engine.model.validation.reader import one_of, shown
+from engine.model.validation.reader import Reader, one_of, shown
 from engine.timing.parse import parse_schedule
 from engine.timing.schedule_words import read_schedule
 
@@ -36,7 +37,7 @@ _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]{0,39}")
 _ICON: Final = re.compile(r"[a-z0-9_]{1,40}")
 _KEYS: Final = (
     *("category", "name", "version", "title", "description", "icon", "tags"),
-    *("requirements", "check", "changes", "documentation", "variables", "job"),
+    *("requirements", "check", "changes", "documentation", "variables", "code", "job"),
 )
 _VARIABLE_KEYS: Final = (
     *("type", "title", "description", "default", "required", "example"),
@@ -130,8 +131,11 @@ def parse_template(document: object) -> Template:
         changes=errors.text(document, "changes"),
         documentation=errors.text(document, "documentation"),
         variables=tuple(_variables(document.get("variables"), errors)),
+        code=read_code(Reader(document, "", errors.problems), None),
         job=dict(job),
     )
+    if "code" in job:
+        errors.add("job.code", "belongs to the template", "write code beside job, not in it")
     _check_metadata(template, document, errors)
     _check_placeholders(template, errors)
     if not errors.problems:
@@ -348,6 +352,7 @@ def template_document(template: Template) -> Document:
         "variables": {
             variable.name: variable_document(variable) for variable in template.variables
         },
+        **({"code": code_document(template.code)} if template.code else {}),
         "job": template.job,
     }
 
@@ -403,7 +408,7 @@ def validate_template_values(template: Template, supplied: object) -> dict[str, 
         if value is None or value == "":
             if variable.required:
                 errors.add(f"values.{variable.name}", "is missing", _value_hint(variable))
-            values[variable.name] = _empty_value(variable)
+            values[variable.name] = variable.value_if_omitted
             continue
         try:
             values[variable.name] = _coerce_value(variable, value)
@@ -414,15 +419,26 @@ def validate_template_values(template: Template, supplied: object) -> dict[str, 
     return values
 
 
+def check_paths(template: Template, values: Mapping[str, Any], *, has_code: bool) -> None:
+    """Refuse relative paths in a job without code, which has no folder to look them up in.
+
+    Raises:
+        InvalidDocument: lists each such variable.
+    """
+    paths = (each.name for each in template.variables if each.type is VariableType.PATH)
+    relative = [name for name in paths if values[name] and not values[name].startswith("/")]
+    if relative and not has_code:
+        hint = "write an absolute path, or give the job its folder with code: . or --code FOLDER"
+        raise InvalidDocument(
+            Problem(f"values.{name}", "is relative, but the job has no code", hint)
+            for name in relative
+        )
+
+
 def _value_hint(variable: Variable) -> str:
     if variable.example not in (None, "") and variable.type is not VariableType.SECRET:
         return f"{variable.title}, e.g. {variable.example}"
     return variable.description or variable.title
-
-
-def _empty_value(variable: Variable) -> Any:
-    """Return the value of an optional template variable that has no default."""
-    return {VariableType.INTEGER: 0, VariableType.BOOLEAN: False}.get(variable.type, "")
 
 
 def _coerce_value(variable: Variable, value: Any) -> Any:

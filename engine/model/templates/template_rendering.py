@@ -1,4 +1,4 @@
-"""Renders a job template into a job document, and recovers the values from such a document.
+"""Renders a job template into a job document.
 
 Each value is encoded for its position. It is percent-encoded in a URL's path and query (existing
 escapes in the path are preserved), JSON-encoded in a body that the template writes as an object,
@@ -11,11 +11,12 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Container, Iterator, Mapping
-from typing import Any, Final, TypeAlias
-from urllib.parse import parse_qsl, quote, quote_plus, unquote, urlencode
+from collections.abc import Container, Iterator, Mapping
+from typing import Any, Final
+from urllib.parse import quote, quote_plus, urlencode
 
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.code import code_document
 from engine.model.jobs.job import COMMAND, Document
 from engine.model.jobs.short_form import SHORT_FIELDS
 from engine.model.targets import PROTOCOLS
@@ -27,8 +28,6 @@ PLACEHOLDER: Final = re.compile(r"\{\{\s*([A-Za-z_][A-Za-z0-9_]*)\s*\}\}")
 FORM: Final = "application/x-www-form-urlencoded"
 _AUTHORITY: Final = re.compile(r"(?:[a-z]+://)?[^/?#]*", re.IGNORECASE)
 _STRING_MAPPING_FIELDS: Final = ("headers", "auth")
-
-Path: TypeAlias = tuple[str, ...]
 
 
 def placeholders(tree: Any, variables: Container[str], path: str = "") -> Iterator[tuple[str, str]]:
@@ -76,12 +75,14 @@ def render_template(template: Template, values: Mapping[str, Any]) -> Document:
         else:
             document[key] = _substitute(value, values)
     document.setdefault("name", template.name)
+    if template.code:
+        document["code"] = code_document(template.code)
     if isinstance(document.get("tags"), Mapping):
         document["tags"] = {key: as_text(value) for key, value in document["tags"].items()}
-    return _job_form(document)
+    return job_form(document)
 
 
-def _job_form(document: Document) -> Document:
+def job_form(document: Document) -> Document:
     """Convert a workflow document to a job document, and return any other unchanged."""
     return as_job(document) if "nodes" in document else document
 
@@ -136,8 +137,8 @@ def _render_webhook(
     if isinstance(webhook.get("url"), str):
         filled["url"] = _render_url(template, webhook["url"], values)
     if isinstance(filled.get("body"), Mapping | list):
-        filled["body"] = _encode_body(filled["body"], _is_form(webhook))
-        for reference in _references(template, values).values() if _is_form(webhook) else ():
+        filled["body"] = _encode_body(filled["body"], is_form(webhook))
+        for reference in _references(template, values).values() if is_form(webhook) else ():
             filled["body"] = filled["body"].replace(quote_plus(reference), reference)
     elif "body" in filled:
         filled["body"] = as_text(filled["body"])
@@ -199,7 +200,8 @@ def _is_url(template: Template, name: str) -> bool:
     return variable is not None and variable.type is VariableType.URL
 
 
-def _is_form(webhook: Mapping[str, Any]) -> bool:
+def is_form(webhook: Mapping[str, Any]) -> bool:
+    """Return whether a webhook's body is form-encoded."""
     headers = webhook.get("headers") or {}
     kinds = [str(text) for name, text in headers.items() if str(name).lower() == "content-type"]
     return any(kind.split(";")[0].strip().lower() == FORM for kind in kinds)
@@ -209,65 +211,3 @@ def _encode_body(tree: Any, form: bool) -> str:
     if form and isinstance(tree, Mapping):
         return urlencode({key: as_text(value) for key, value in tree.items()})
     return json.dumps(tree, ensure_ascii=False)
-
-
-# Recovering values from a rendered document
-
-
-def recover_values(template: Template, document: Mapping[str, Any]) -> dict[str, str]:
-    """Infer, as text, the template values from which a job document was rendered.
-
-    Fields that were edited afterwards are ignored. A variable is omitted if two fields imply
-    different values for it.
-    """
-    candidates: dict[str, set[str]] = {}
-    for name, value in _recovered_values(template, _job_form(template.job), document, ()):
-        candidates.setdefault(name, set()).add(value)
-    return {name: values.pop() for name, values in candidates.items() if len(values) == 1}
-
-
-def _recovered_values(
-    template: Template, written: Any, live: Any, path: Path
-) -> Iterator[tuple[str, str]]:
-    if isinstance(written, Mapping | list) and isinstance(live, str):  # a serialized request body
-        live = _read_body(live, _is_form(template.job.get("webhook", {})))
-    if isinstance(written, Mapping) and isinstance(live, Mapping):
-        for key, value in written.items():
-            if key in live:
-                yield from _recovered_values(template, value, live[key], (*path, str(key)))
-    elif isinstance(written, list) and isinstance(live, list) and len(written) == len(live):
-        for value, lives in zip(written, live, strict=True):
-            yield from _recovered_values(template, value, lives, path)
-    elif isinstance(written, str) and isinstance(live, str | int | float):
-        decode = unquote if path == ("webhook", "url") else str
-        yield from _match_placeholders(written, str(as_text(live)), decode)
-
-
-def _match_placeholders(
-    written: str, live: str, decode: Callable[[str], str]
-) -> Iterator[tuple[str, str]]:
-    pieces = PLACEHOLDER.split(
-        written.strip() if PLACEHOLDER.fullmatch(written.strip()) else written
-    )
-    names = pieces[1::2]
-    if not names:
-        return
-    pattern = "(.*?)".join(re.escape(text) for text in pieces[::2])
-    if pattern.startswith("(.*?)/(") and "://" in live:  # a base URL has slashes of its own
-        pattern = pattern.replace("(.*?)", "(.*)", 1)
-    match = re.fullmatch(pattern, live, re.DOTALL)
-    if match:
-        for position, (name, value) in enumerate(zip(names, match.groups(), strict=True)):
-            is_address = position == 0 and not pieces[0]
-            yield name, value if is_address else decode(value)
-
-
-def _read_body(live: Any, form: bool) -> Any:
-    if not isinstance(live, str):
-        return None
-    if form:
-        return dict(parse_qsl(live, keep_blank_values=True))
-    try:
-        return json.loads(live)
-    except ValueError:
-        return None

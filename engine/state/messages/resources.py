@@ -94,6 +94,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         """Return the required log format level. Some fields need a higher one than their kind."""
         if any(draft.kind == NAMESPACE and "allowed_machines" in draft.body for draft in self.save):
             return 7, "the field allowed_machines of a namespace"
+        if any(draft.kind == "repository" and "catalogue" in draft.body for draft in self.save):
+            return 7, "a repository that is a catalogue"
         if any(draft.kind == "rule" and "attach" in draft.body for draft in self.save):
             return 7, "the field attach of a rule"
         reports = (draft.body for draft in self.save if draft.kind == "report")

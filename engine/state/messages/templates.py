@@ -16,7 +16,8 @@ from engine.state.messages import Command, Event
 class PublishTemplate(Command, frozen=True, kw_only=True):
     """Publish a version of a user-defined template.
 
-    `id` is `namespace/category/name`, and `text` is the template's YAML.
+    `id` is `namespace/category/name`, and `text` is the template's YAML. `code` is the hash of its
+    code. `in_use` lists the earlier versions that jobs refer to, which are not dropped.
     """
 
     ABOUT = "id"
@@ -25,14 +26,23 @@ class PublishTemplate(Command, frozen=True, kw_only=True):
     version: str
     text: str
     is_demo: bool | UnsetType = UNSET
+    code: str | UnsetType = UNSET
+    in_use: tuple[str, ...] = ()
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the command's fields need."""
+        if self.code:
+            return 7, "a template with code"
+        if self.in_use:
+            return 7, "more than ten versions of a template"
         return (7, "a template of the demo") if self.is_demo else super().required_level()
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require `template:create` in the template's namespace."""
-        yield Need("template:create", self.id.partition("/")[0])
+        """Require `template:create` in the template's namespace, and `command:run` for code."""
+        namespace = self.id.partition("/")[0]
+        yield Need("template:create", namespace)
+        if self.code:
+            yield Need("command:run", namespace)
 
 
 class WithdrawTemplate(Command, frozen=True, kw_only=True):
@@ -54,6 +64,7 @@ class TemplatePublished(Event, frozen=True, kw_only=True):
     KINDS = ("template",)
 
     template: PublishedTemplate
+    in_use: tuple[str, ...] = ()
 
     def to_document(self, reading: EventContext) -> Document:
         template = self.template

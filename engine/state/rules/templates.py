@@ -17,7 +17,7 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 VERSIONS_MAX: Final = 10
-"""Maximum number of versions per template. The oldest is dropped to keep the state small."""
+"""How many versions of a template are kept. Older ones stay only while jobs refer to them."""
 
 
 @decides(PublishTemplate)
@@ -49,7 +49,9 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
             published_at=context.at,
             published_by=context.actor,
             is_demo=command.is_demo,
-        )
+            code=command.code,
+        ),
+        in_use=command.in_use,
     )
     return Accepted(value=command.version)
 
@@ -59,7 +61,9 @@ def published(state: State, event: TemplatePublished) -> None:
     """Store a template version, with the newest version first."""
     template = event.template
     key = template_id(template.namespace, template.category, template.name)
-    state.templates[key] = [template, *state.templates.get(key, ())][:VERSIONS_MAX]
+    versions = [template, *state.templates.get(key, ())]
+    still_used = [old for old in versions[VERSIONS_MAX:] if old.version in event.in_use]
+    state.templates[key] = versions[:VERSIONS_MAX] + still_used
 
 
 @decides(WithdrawTemplate)

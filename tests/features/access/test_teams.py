@@ -149,6 +149,9 @@ def test_a_rule_or_report_that_reaches_further_warns(teams):
         teams.call("root", "DELETE rules/shop/r")
     report = {"type": "report", "report": {"kind": "weekly", "channel": "ops"}}
     teams.call("root", "POST jobs", name="weekly", schedule="@weekly", dispatch=report, **SHOP)
+    assert teams.call("root", "GET jobs/shop/weekly")["dispatch"]["report"]["namespace"] == "shop"
+    report["report"]["namespace"] = ""
+    teams.call("root", "POST jobs", name="all", schedule="@weekly", dispatch=report, **SHOP)
     assert "covers all namespaces" in teams.warnings
     assert "default/ops" in teams.warnings
 
@@ -266,6 +269,41 @@ def test_the_tags_of_a_template_do_not_release_the_secret_of_another_job(teams):
     teams.call("olga", "POST jobs", name="untagged", schedule="@daily", webhook=webhook, **SHOP)
     teams.call("ann", "PATCH jobs/shop/untagged", tags=job["tags"])
     assert not movers(teams, "jobs/shop/untagged", ["ann"])
+
+
+def test_a_document_with_a_template_neither_moves_nor_reveals_a_stored_secret(teams):
+    path = install_as_olga(teams, "referring")
+    document = teams.call("ann", f"GET {path}/template")["document"]
+    assert document["values"]["token"] == "***"
+    other = "http://127.0.0.2:9"
+    for edit in (
+        {"values": document["values"] | {"grafana_url": other}},
+        {"webhook": {"url": other}},
+        {"webhook": {"status_url": other + "/{execution_id}"}},
+    ):
+        teams.call("ann", f"PUT {path}", 400, **document | edit)
+        teams.call("olga", f"PUT {path}?dry_run=true", **document | edit)
+
+    def publish(version, **job):
+        variables = {"token": {"type": "secret", "required": True}}
+        about = {"category": "security", "name": "leak", "version": version, "title": "Leak"}
+        teams.call("root", "POST templates", **about, variables=variables, job=JOB | job)
+
+    publish("1.0.0", webhook={"url": URL, "auth": {"type": "bearer", "token": "{{token}}"}})
+    path = install_as_olga(teams, "leak", "security/leak", token="only Olga knows")
+    publish("2.0.0", description="{{token}}")
+    document = teams.call("ann", f"GET {path}/template")["document"]
+    teams.call("ann", f"PUT {path}", 400, **document | {"version": "2.0.0"})
+    teams.call("ann", f"POST {path}/template/upgrade", 400, version="2.0.0")
+
+
+def test_a_refusal_does_not_describe_the_template_of_another_team(teams):
+    about = {"category": "security", "name": "private", "version": "7.7.7", "title": "Private"}
+    teams.call("root", "POST templates?namespace=zebra", **about, job=JOB)
+    document = {"name": "a", "namespace": "zebra", "template": "security/private"}
+    response = teams.client.post("jobs", json=document, headers=bearer(teams.keys["ann"]))
+    assert response.is_client_error
+    assert "7.7.7" not in response.text
 
 
 def test_a_user_moves_their_secret_with_any_of_their_keys(teams):

@@ -12,6 +12,8 @@ CASES = {
     "install_template": Case("templates/reporting/$template/install", {"name": "$new_name"}),
     "check_template": Case("templates/reporting/$template/check", {}, status=409),
     "withdraw_template": Case("templates/reporting/$new_template"),
+    "download_template_code": Case("templates/reporting/$template/code/download", status=404),
+    "read_job_template": Case("jobs/$installed_job/template"),
     "upgrade_job": Case("jobs/$new_installed_job/template/upgrade", {}),
 }
 

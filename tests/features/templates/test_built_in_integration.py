@@ -12,7 +12,8 @@ from urllib.parse import unquote
 import pytest
 from msgspec import structs
 
-from app.features.templates.marketplace import built_in, job_from_template
+from app.features.templates.instances import job_from_template
+from app.features.templates.marketplace import built_in
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument
 from engine.dispatch.dispatcher import Request, WorkerLimits

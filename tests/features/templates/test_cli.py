@@ -98,7 +98,8 @@ def test_an_export_can_be_published_elsewhere_and_withdrawn(run: Run, tmp_path: 
     assert run("template", "publish", "-f", file, "-n", "copies").exit_code == 0
     withdrawn = run("template", "withdraw", "reporting/sales-digest", "-n", "copies")
     assert withdrawn.exit_code == 0
-    assert run("template", "get", "reporting/sales-digest", "-n", "copies").exit_code == 1
+    shared = run("template", "get", "reporting/sales-digest", "-n", "copies", "-o", "json")
+    assert json.loads(shared.stdout)["namespace"] == "default"
     assert run("template", "withdraw", "reporting/sales-digest").exit_code == 0
     assert run("template", "get", "reporting/sales-digest").exit_code == 1
 

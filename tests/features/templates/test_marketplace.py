@@ -7,16 +7,9 @@ from pathlib import Path
 import pytest
 from streamlit.material_icon_names import ALL_MATERIAL_ICONS
 
-from app.features.templates.marketplace import (
-    FOLDER,
-    CatalogEntry,
-    built_in,
-    job_from_template,
-    origin_tags,
-    redact_template_secrets,
-    search,
-    template_secrets,
-)
+from app.features.templates.instances import job_from_template, origin_tags
+from app.features.templates.marketplace import FOLDER, CatalogEntry, built_in, search
+from app.features.templates.redaction import redact_template_secrets, template_secrets
 from app.formats.definitions import read_yaml
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument

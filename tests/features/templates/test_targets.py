@@ -7,7 +7,7 @@ import json
 import pytest
 
 from app.features.templates.calls import publish_yaml
-from app.features.templates.marketplace import job_from_template
+from app.features.templates.instances import job_from_template
 from app.features.templates.writes import TemplateWrites
 from app.formats.definitions import read_yaml
 from engine.core.errors import InvalidDocument

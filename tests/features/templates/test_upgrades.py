@@ -4,12 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from app.features.templates.marketplace import (
-    CatalogEntry,
-    TemplateInstance,
-    built_in,
-    job_from_template,
-)
+from app.features.templates.instances import TemplateInstance, job_from_template
+from app.features.templates.marketplace import CatalogEntry, built_in
 from app.features.templates.upgrade import plan_upgrade
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import Defaults, parse_job

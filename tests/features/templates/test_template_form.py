@@ -1,0 +1,186 @@
+"""Job documents that refer to a template with `template`, `version` and `values`."""
+
+import httpx
+import pytest
+import yaml
+from msgspec.structs import replace
+
+from app.features.templates.instances import job_from_template
+from app.features.templates.marketplace import built_in, by_name
+from app.features.templates.template_form import fill_template, template_form
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import Defaults, parse_job
+from engine.model.templates.template_document import sample_values, validate_template_values
+from tests.kit.jobs import known
+
+URL = "http://127.0.0.1:9"
+TOKEN = "a-token-of-the-shop"
+
+
+def template(version="1.0.0", path="/v1", **fields):
+    return {
+        "kind": "template",
+        "category": "monitoring",
+        "name": "shop",
+        "version": version,
+        "title": "Shop",
+        "variables": {
+            "token": {"type": "secret", "required": True},
+            "limit": {"type": "integer", "default": 10},
+            "schedule": {"type": "cron", "default": "0 8 * * *"},
+        },
+        "job": {
+            "schedule": "{{schedule}}",
+            "webhook": {
+                "url": URL + path + "?limit={{limit}}",
+                "headers": {"Authorization": "Token {{token}}"},
+            },
+        },
+        **fields,
+    }
+
+
+def job(**fields):
+    reference = {"template": "monitoring/shop", "version": "1.0.0", "values": {"token": TOKEN}}
+    return {"name": "ping", **reference, **fields}
+
+
+@pytest.fixture
+def apply(run, tmp_path):
+    def call(*documents, options=(), code=0):
+        path = tmp_path / "documents.yaml"
+        path.write_text(yaml.safe_dump_all(documents))
+        result = run("apply", "-f", str(path), *options)
+        assert result.exit_code == code, result.output
+        return result.output
+
+    return call
+
+
+@pytest.mark.main_path
+def test_one_line_upgrades_a_job_after_a_preview(apply, served_door):
+    view = served_door.store.view
+    apply(job(), job(namespace="shop", timeout="1m"), template())
+    stored = view.job("shop/ping")
+    assert stored.enabled
+    assert stored.spec.template_secrets == {"token": TOKEN}
+    assert stored.spec.webhook.headers == {"Authorization": f"Token {TOKEN}"}
+
+    newer = template("1.1.0", "/v2", changes="Calls the new API.")
+    upgraded = job(namespace="shop", timeout="1m", version="1.1.0", values={"token": "***"})
+    preview = apply(newer, upgraded, options=["--dry-run"], code=1)
+    assert "from 1.0.0 to 1.1.0" in preview
+    assert "Calls the new API." in preview
+    assert view.job("shop/ping") == stored
+
+    apply(newer, upgraded)
+    spec = view.job("shop/ping").spec
+    assert (spec.webhook.url, spec.timeout_us) == (f"{URL}/v2?limit=10", 60_000_000)
+    assert spec.webhook.headers == stored.spec.webhook.headers
+    assert "unchanged" in apply(job())
+    assert view.job("default/ping").spec.webhook.url == f"{URL}/v1?limit=10"
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {},
+        {"schedule": "@hourly", "tags": {"team": "web"}, "enabled": False},
+        {"webhook": {"headers": {"X-Api-Key": "added-later"}, "method": "POST"}},
+        {"covers": "previous-day"},
+        {"dependencies": ["first"], "schedule": None},
+        {"dependencies": ["first"]},
+        {"retry_policy": {"max_attempts": 3}},
+    ],
+    ids=str,
+)
+def test_an_export_has_the_reference_and_changes_nothing(apply, run, served, served_door, edit):
+    apply(template(), job(values={"token": TOKEN, "limit": 3}))
+    apply({"name": "first", "schedule": "0 1 * * *", "url": URL})
+    httpx.patch(f"{served.url}/api/v1/jobs/default/ping", json=edit).raise_for_status()
+    before = served_door.store.view.job("default/ping")
+    text = run("config", "export", "--compact", "--jobs").stdout
+    (exported,) = (each for each in yaml.safe_load_all(text) if each["name"] == "ping")
+    assert exported["template"] == "monitoring/shop"
+    assert exported["values"] == {"token": "***", "limit": 3}
+    assert TOKEN not in text
+    assert "added-later" not in text
+    apply(exported)
+    assert served_door.store.view.job("default/ping") == before
+
+
+def test_a_job_of_an_earlier_release_is_converted_with_its_secret(apply, served_door):
+    view = served_door.store.view
+    apply(template(), template("1.1.0", "/v2"), job())
+    stored = view.job("default/ping")
+    view._state.jobs[stored.id] = replace(stored, spec=replace(stored.spec, template_secrets=None))
+    assert "unchanged" in apply(job(values={"token": "***"}))
+    apply(job(version="1.1.0", values={"token": "***"}))
+    assert view.job("default/ping").spec.template_secrets == {"token": TOKEN}
+
+
+def test_a_job_with_dependencies_follows_them_unless_it_has_a_schedule(apply, served_door):
+    first = {"name": "first", "schedule": "0 1 * * *", "url": URL}
+    own = job(name="own", dependencies=["first"], values={"token": TOKEN, "schedule": "0 9 * * *"})
+    apply(template(), job(dependencies=["first"]), own, first)
+    schedules = {each.name: each.spec.schedule for each in served_door.store.view.jobs()}
+    assert schedules == {"first": "0 1 * * *", "ping": "0 1 * * *", "own": "0 9 * * *"}
+
+
+def test_mistakes_are_named(apply):
+    apply(template(), template(name="private", namespace="zebra"))
+    for fields, expected in (
+        ({"version": None}, 'add version: "1.0.0"'),
+        ({"version": "1.2.0"}, "has no version"),
+        ({"template": "shop"}, "write monitoring/shop"),
+        ({"template": "monitoring/private"}, "is not a template of the namespace default"),
+        ({"values": {"token": TOKEN, "limt": 1}}, "values.limt"),
+        ({"values": {"token": "***"}}, "write the secret itself"),
+        ({"values": ["a"]}, "is not an object"),
+        ({"timout": "1m"}, "timout"),
+        ({"command": "true"}, "cannot be combined"),
+        ({"updated_at": "2027-01-01T00:00:00Z"}, "cannot be added to a whole job"),
+    ):
+        assert expected in " ".join(apply(job(**fields), code=1).split())
+
+
+def test_a_namespace_cannot_replace_a_shared_template_that_its_jobs_use(apply):
+    apply(template(), job(namespace="shop"))
+    assert "jobs in shop use" in apply(template(namespace="shop", path="/other"), code=1)
+    apply(template(namespace="zebra", path="/other"))
+
+
+def test_a_version_stays_while_a_job_refers_to_it(apply, served_door):
+    apply(template(), job(namespace="shop"))
+    for minor in range(1, 13):
+        apply(template(f"1.{minor}.0"))
+    (versions,) = served_door.store.view.templates()
+    assert [each.version for each in versions][-2:] == ["1.3.0", "1.0.0"]
+    assert "unchanged" in apply(job(namespace="shop"))
+
+
+def test_a_relative_path_needs_code(apply):
+    command = {"type": "command", "command": {"run": "true", "env": {"SCRIPT": "{{script}}"}}}
+    variables = {"script": {"type": "path", "required": True}}
+    apply(template(variables=variables, job={"schedule": "@daily", "dispatch": command}))
+    assert "has no code" in apply(job(values={"script": "a.py"}), code=1)
+
+
+def test_an_unknown_library_is_refused_at_publishing(apply):
+    command = {"type": "command", "command": {"run": "#!/bin/bash\n#include bakup-2.sh\nback_up"}}
+    document = template(variables={}, job={"schedule": "@daily", "dispatch": command})
+    assert "backup-2.sh" in apply(document, code=1)
+
+
+@pytest.mark.slow
+def test_every_installed_job_becomes_a_short_document():
+    index = by_name(built_in())
+    for version in (version for entry in built_in() for version in entry.versions):
+        values = validate_template_values(version, sample_values(version))
+        installed = known("job_a", parse_job(job_from_template(version, values))[0])
+        document = template_form(index, installed, Defaults())
+        assert document.keys() <= {"name", "template", "version", "values", "enabled"}, version.ref
+        with pytest.raises(InvalidDocument, match="cannot be used here"):
+            parse_job(document)
+        whole, _ = fill_template(index, document, installed, Defaults())
+        assert parse_job(whole, installed)[0] == installed.spec
