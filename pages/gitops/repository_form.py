@@ -25,12 +25,10 @@ _TESTED: Final = "_repository_test"
 """Session state key for the document that was last tested successfully, and its plan."""
 
 
-def catalogue_form(form: ResourceForm) -> None:
-    st.caption("Only the repository's templates are used. Nothing runs until you install one.")
-    repository_form(form, is_catalogue=True)
-
-
-def repository_form(form: ResourceForm, *, is_catalogue: bool = False) -> None:
+def repository_form(form: ResourceForm) -> None:
+    is_catalogue = st.query_params.get("catalogue") == "true"  # the marketplace has led here
+    if is_catalogue:
+        st.caption("Only the repository's templates are used. Nothing runs until you install one.")
     url = _standard_url(form.typed("url"))
     servers = _servers(form)
     _show_fields(form, url, servers, is_catalogue=is_catalogue)

@@ -13,12 +13,11 @@ from app.console.session import Console
 from app.console.table import Link
 from app.console.widgets.format import plain
 from app.console.widgets.layout import header
-from app.console.widgets.resource_form import new_resource_button
+from app.console.widgets.resource_form import OPEN_PARAM, open_resource_form
 from app.console.widgets.upload import uploaded_text
 from app.features.templates.calls import UNCONFIRMED, publish_yaml
 from app.features.templates.everyday_words import everyday_words
 from engine.model.templates.template import FEATURED, SHARED
-from pages.gitops.repository_form import catalogue_form
 from pages.templates.icons import template_icon
 from pages.templates.installed import installed_jobs
 
@@ -48,7 +47,9 @@ def render(console: Console) -> None:
     with header("Marketplace", "Create jobs from ready-made templates."):
         if console.may("template:create") and st.button("Publish template"):
             _publish(console)
-        new_resource_button(console, "repository", "Add catalogue", catalogue_form)
+        if console.may("admin:cluster") and st.button("Add catalogue"):
+            open_resource_form("repository")
+            console.go("repositories", **{OPEN_PARAM: "repository", "catalogue": "true"})
     _failing_catalogues(console)
     is_installed = st.query_params.get(VIEW) == INSTALLED
     category, tag = (st.query_params.get(name, "").strip() for name in (CATEGORY, TAG))

@@ -8,12 +8,13 @@ import pytest
 from streamlit.material_icon_names import ALL_MATERIAL_ICONS
 
 from app.features.templates.instances import job_from_template, origin_tags
-from app.features.templates.marketplace import FOLDER, CatalogEntry, built_in, search
+from app.features.templates.marketplace import FOLDER, CatalogEntry, built_in, by_name, search
 from app.features.templates.redaction import redact_template_secrets, template_secrets
+from app.features.templates.template_form import fill_template
 from app.formats.definitions import read_yaml
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import parse_job
+from engine.model.jobs.document import Defaults, parse_job
 from engine.model.templates.template import (
     CATEGORIES,
     FEATURED,
@@ -157,7 +158,9 @@ def test_search_finds_templates_by_common_terms(words: str, ref: str | None) -> 
     assert (results[0].newest.ref if results else None) == ref
 
 
-def test_the_example_in_the_manual_is_a_valid_template() -> None:
+def test_the_examples_in_the_manual_are_valid() -> None:
     page = (FOLDER.parents[1] / "docs" / "scheduling" / "templates.md").read_text("utf-8")
-    (document,) = read_yaml(page.split("```yaml\n", 1)[1].split("```", 1)[0])
-    assert parse_template(document).ref == "monitoring/shop-is-up"
+    job, template = (read_yaml(block.split("```")[0])[0] for block in page.split("```yaml\n")[1:])
+    assert fill_template(by_name(built_in()), job, None, Defaults())[0]["schedule"]
+    assert template.pop("kind") == "template"
+    assert parse_template(template).ref == "monitoring/shop-is-up"
