@@ -25,6 +25,7 @@ from engine.files.code_archive import LOCK
 from engine.files.names import name_problem
 from engine.files.uv import find_uv
 from engine.model.jobs.code import notebook_of
+from engine.model.jobs.job import TEMPLATE_TAG
 
 NOTEBOOK_PACKAGES: Final = ("ipykernel", "papermill")
 LOCK_TIMEOUT_S: Final = 600
@@ -37,6 +38,7 @@ _SDK_OVERRIDE: Final = "chronos-client; python_version < '0'"
 _SDK_PACKAGES: Final = ("httpx",)
 _INLINE: Final = re.compile(r"^# /// script\s*\n((?:#(?: .*|\s*)\n)+?)# ///\s*$", re.MULTILINE)
 _SCRIPT: Final = re.compile(r"""[^\s"'=;&|()<>]+\.py\b""")
+_QUOTED_SCRIPT: Final = re.compile(r"""["']([^\n"']+\.py)["']""")
 _INCLUDE: Final = re.compile(r"^\s*(?:-r|-c|--requirement|--constraint)[ =]*(\S+)", re.MULTILINE)
 _OWN_TABLE: Final = "\n[tool.chronos]\n"
 EXPORT_OPTIONS: Final = ("--no-dev", "--no-emit-project", "--no-emit-package", "chronos-client")
@@ -108,6 +110,47 @@ def lock_of(
     return _with_settings(_resolve(folder, declaration, lowest, previous), declared, python)
 
 
+def template_commands(document: Mapping[str, Any]) -> list[str]:
+    """Return a command for each script or notebook that a job from a template runs from its code.
+
+    The template is on the node, so the values decide. A script is a relative path that ends in
+    `.py`. A notebook's variable must also have "notebook" in its name, because another value may
+    name a notebook that the run writes.
+
+    >>> values = {"notebook": "daily sales.ipynb", "output": "out.ipynb"}
+    >>> template_commands({"template": "data-pipeline/jupyter-notebook", "values": values})
+    ["'daily sales.ipynb'"]
+    """
+    commands = []
+    for name, value in _template_values(document).items():
+        is_relative_path = isinstance(value, str) and not value.startswith("/")
+        if not is_relative_path:
+            continue
+        is_script = value.endswith(".py")
+        is_notebook = value.endswith(".ipynb") and "notebook" in str(name).lower()
+        if is_script or is_notebook:
+            commands.append(f"'{value}'")
+    return commands
+
+
+def _template_values(document: Mapping[str, Any]) -> Mapping[Any, Any]:
+    """Return a job's `values`. A rendered job, as in an export, has them in its `env`."""
+    if "template" in document:
+        return _mapping_at(document, "values")
+    if TEMPLATE_TAG not in _mapping_at(document, "tags"):
+        return {}
+    return _mapping_at(document, "dispatch", "command", "env") or _mapping_at(
+        document, "command", "env"
+    )
+
+
+def _mapping_at(tree: Any, *path: str) -> Mapping[Any, Any]:
+    """Return a mapping in a document that is not validated yet, or an empty one."""
+    for key in path:
+        tree = tree.get(key) if isinstance(tree, Mapping) else None
+    return tree if isinstance(tree, Mapping) else {}
+
+
 def lock_key(folder: Path, commands: Collection[str]) -> tuple[bool | str, ...]:
     """Return a value that is equal for the commands of jobs that get the same lock."""
     scripts = [
@@ -133,7 +176,12 @@ def saved_locks(folder: Path) -> Iterator[bytes]:
 
 
 def _mentioned_scripts(commands: Iterable[str]) -> list[str]:
-    return sorted({str(PurePosixPath(path)) for text in commands for path in _SCRIPT.findall(text)})
+    paths = (
+        path
+        for text in commands
+        for path in (*_SCRIPT.findall(text), *_QUOTED_SCRIPT.findall(text))
+    )
+    return sorted({str(PurePosixPath(path)) for path in paths})
 
 
 def _with_settings(lock: str, declared: str, python: str) -> bytes:

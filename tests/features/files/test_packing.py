@@ -10,7 +10,7 @@ import pytest
 
 from app.cli.command_warnings import command_warnings
 from app.client.code_files import select_files
-from app.client.code_lock import lock_of
+from app.client.code_lock import lock_of, template_commands
 from app.client.code_packing import pack
 from engine.core import limits
 from engine.core.errors import InvalidDocument
@@ -116,6 +116,33 @@ def test_too_many_files_are_refused_with_their_folder(tmp_path, monkeypatch):
 def test_declared_packages_are_locked(tmp_path, index, files, command, expected):
     write_files(tmp_path, files)
     assert [*locked(tmp_path, command)] == expected
+
+
+def short_form(**values):
+    return {"template": "data-pipeline/any", "values": values}
+
+
+def rendered(**env):
+    command = {"run": "#!/bin/bash", "env": env}
+    return {"tags": {"chronos-template": "data-pipeline/any"}, "dispatch": {"command": command}}
+
+
+@pytest.mark.parametrize(
+    ("document", "expected"),
+    [
+        (short_form(script="./my jobs/a.py", tries=3), ["httpx", "tiny"]),
+        (short_form(script="/my jobs/a.py"), []),
+        (short_form(notebook="my jobs/a.ipynb"), ["ipykernel", "papermill"]),
+        (short_form(script="plain.py", arguments="out.ipynb"), []),
+        (short_form() | {"values": "invalid"}, []),
+        (rendered(SCRIPT="my jobs/a.py"), ["httpx", "tiny"]),
+        (rendered(NOTEBOOK="my jobs/a.ipynb"), ["ipykernel", "papermill"]),
+        (rendered(NOTEBOOK="my jobs/a.ipynb") | {"tags": {}}, []),
+    ],
+)
+def test_the_values_of_a_template_decide_what_is_locked(tmp_path, index, document, expected):
+    write_files(tmp_path, {"my jobs/a.py": INLINE, "my jobs/a.ipynb": "{}", "plain.py": ""})
+    assert [*locked(tmp_path, *template_commands(document))] == expected
 
 
 def test_a_new_package_leaves_the_others_at_their_versions(tmp_path, index):
