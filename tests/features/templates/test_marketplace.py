@@ -101,7 +101,7 @@ def test_featured_templates_are_listed_first() -> None:
 
 
 def test_a_template_is_tested_with_its_real_program_or_marked_as_untested() -> None:
-    modules = ("test_programs_integration.py", "backup_subjects.py")
+    modules = ("test_programs_integration.py", "test_data_integration.py", "backup_subjects.py")
     tests = "".join(Path(__file__).with_name(name).read_text() for name in modules)
     tested = {ref for ref in CATALOG if f'"{ref}"' in tests}
     assert tested == {ref for ref, shelf in CATALOG.items() if "untested" not in shelf.newest.tags}
