@@ -65,7 +65,7 @@ def project(node, tmp_path):
     return Project(tmp_path / "project", node)
 
 
-def install_with_code(project, ref, **values):
+def install_with_code(project, ref, /, **values):
     """Create a job that has the project as its code and covers a day, and return its name."""
     template, name = TEMPLATES[ref], f"job-{next(NUMBERS)}"
     commands = template_commands({"template": ref, "values": values})
