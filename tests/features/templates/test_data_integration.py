@@ -16,10 +16,8 @@ import pytest
 from app.client.api import ApiClient
 from app.client.code_lock import template_commands
 from app.client.code_packing import pack, upload
-from app.features.templates.marketplace import built_in, job_from_template
 from engine.core.clock import SystemClock
 from engine.model.jobs.code import code_document
-from engine.model.templates.template_document import validate_template_values
 from tests.features.templates.test_programs_integration import (
     AWKWARD,
     NUMBERS,
@@ -36,7 +34,6 @@ from tests.kit.servers.postgres import USER, postgres
 
 pytestmark = pytest.mark.external
 
-TEMPLATES = {entry.newest.ref: entry.newest for entry in built_in()}
 DAY = "2025-03-04"
 PERIOD = ["2025-03-04T00:00:00Z", "2025-03-05T00:00:00Z"]
 
@@ -67,16 +64,13 @@ def project(node, tmp_path):
 
 def install_with_code(project, ref, /, **values):
     """Create a job that has the project as its code and covers a day, and return its name."""
-    template, name = TEMPLATES[ref], f"job-{next(NUMBERS)}"
-    commands = template_commands({"template": ref, "values": values})
+    job = {"name": f"job-{next(NUMBERS)}", "template": ref, "version": "2.0.0", "values": values}
+    job |= {"covers": "previous-day", "enabled": False}
     with TemporaryFile() as archive, closing(ApiClient(project.node.url)) as client:
-        code = pack(project.folder, commands, archive).code
+        code = pack(project.folder, template_commands(job), archive).code
         upload(client, "default", code.digest, archive)
-    values = validate_template_values(template, values)
-    job = job_from_template(template, values, name=name, enabled=False)
-    job |= {"code": code_document(code), "covers": "previous-day"}
-    project.node.request("POST", "/api/v1/jobs", json=job)
-    return name
+    project.apply(job | {"code": code_document(code)})
+    return job["name"]
 
 
 def run_day(project, name, status="success"):
