@@ -26,6 +26,7 @@ from app.features.templates.calls import (
 )
 from app.formats.document import write_yaml
 from engine.core.english import counted
+from engine.model.credentials.redaction import is_secret_reference
 from engine.model.jobs.job import VERSION_TAG
 from engine.model.templates.template import SHARED
 from pages.jobs.definition import open_editor
@@ -91,6 +92,7 @@ def _new_job(console: Console) -> None:
     request["values"] = form.values
     with right:
         _requirements(console, template, request)
+        _with_own_code(template, ref, request, form)
         _preview(console, ref, request, form, pressed=install)
     draft.record_initial_values()
     if install:
@@ -129,11 +131,10 @@ def _edit_job(console: Console, job: types.Job) -> None:
     request.update({"version": template["version"], "values": form.changed, "unset": form.cleared})
     with right:
         values = {name: value for name, value in form.values.items() if name not in removed}
-        _requirements(
-            console,
-            template,
-            {"name": job["name"], "namespace": job["namespace"], "values": values},
-        )
+        checked: types.TemplateRequest = {"name": job["name"], "namespace": job["namespace"]}
+        if "code" in job and "code" not in template:
+            checked["code"] = job["code"]
+        _requirements(console, template, {**checked, "values": values})
         is_ready = _plan_changes(console, job, request, form)
     draft.record_initial_values()
     is_upgrade = template["version"] != installed
@@ -185,6 +186,35 @@ def _plan_changes(
 def _introduction(template: types.TemplateDetail) -> None:
     notices = " ".join(notice for tag, notice in TAG_NOTICES.items() if tag in template["tags"])
     panel(element("p", template["description"], " ", parts.toned(notices, "warn")), key="about")
+
+
+def _with_own_code(
+    template: types.TemplateDetail, ref: str, request: types.TemplateRequest, form: Form
+) -> None:
+    """Show the document for a project that is not on the machine. A browser cannot pack it."""
+    paths = {name: each for name, each in template["variables"].items() if each["type"] == "path"}
+    has_absolute_path = any(str(form.values.get(name, "")).startswith("/") for name in paths)
+    if not paths or has_absolute_path or "code" in template:
+        return
+    examples = {
+        name: str(each.get("example") or name).rpartition("/")[2]
+        for name, each in paths.items()
+        if each.get("required")
+    }
+    # A secret that was typed stays out of the page.
+    values = examples | {
+        name: value
+        for name, value in form.changed.items()
+        if template["variables"][name]["type"] != "secret" or is_secret_reference(value)
+    }
+    document = {"name": request["name"], "namespace": request["namespace"], "template": ref}
+    document |= {"version": template["version"], "code": "."}
+    with section("With your project as the job's code", key="template_own_code"):
+        st.markdown(
+            "Save this in the project's folder, and run `chronosctl apply -f job.yaml` there. "
+            "To install a project that is already on the machine, enter its absolute path instead."
+        )
+        st.code(write_yaml(document | ({"values": values} if values else {})), language="yaml")
 
 
 def _requirements(

@@ -49,7 +49,10 @@ class Form:
     def show_fields(self, variables: Mapping[str, Mapping[str, Any]]) -> None:
         """Show a field for each template variable, and collect the values."""
         for name, variable in variables.items():
-            initial = self._initial.get(name) or as_text(variable.get("default")) or ""
+            default = as_text(variable.get("default")) or ""
+            if variable["type"] == "path" and not default.startswith("/"):
+                default = ""  # it is valid only for a job with code, and the placeholder shows it
+            initial = self._initial.get(name) or default
             value = _field(self._console, name, variable, initial, self._draft)
             self._error_slots[f"values.{name}"] = st.empty()
             if value not in (None, ""):

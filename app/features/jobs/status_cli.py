@@ -26,6 +26,7 @@ from app.features.jobs.copies import (
 )
 from app.features.jobs.crontab_status import crontab_lines
 from engine.core.english import counted
+from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient
@@ -210,6 +211,7 @@ def _job_lines(
         **_row(job),
         **_times(job),
         "schedule": f"{job['schedule']} ({job['timezone']})",
+        "template": " ".join(filter(None, map(job["tags"].get, (TEMPLATE_TAG, VERSION_TAG)))),
         "command": f"a script of {len(lines)} lines" if len(lines) > 3 else options.get("run"),
         "url": options.get("url"),
         "user": options.get("user"),
