@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO, Final, NamedTuple
 
 from app.client.code_files import Selection, select_files
-from app.client.code_lock import Resolver, lock_of, saved_locks
+from app.client.code_lock import Resolver, lock_of, saved_locks, template_commands
 from app.client.notebook_dates import overwriting_line
 from engine.core.errors import InvalidDocument, Problem
 from engine.files.code_archive import LOCK, NewMember, write_archive
@@ -44,7 +44,7 @@ def commands_in(document: Mapping[str, Any]) -> list[str]:
                 else:
                     yield from lines(member)
 
-    return [*lines(document)]
+    return [*lines(document), *template_commands(document)]
 
 
 def pack(

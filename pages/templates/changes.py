@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 import json
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -22,6 +23,7 @@ KINDS = {
     "agreed": status_badge("the same on both sides", "gray"),
 }
 UNSCROLLED_LENGTH_MAX = 300
+UNSCROLLED_LINES_MAX = 14
 HEADS = {"base": "As installed", "mine": "The job now", "theirs": "From the template"}
 
 
@@ -43,6 +45,10 @@ def show_changes(plan: types.TemplateUpgrade) -> dict[str, Side]:
         field, kind = change["field"], change["kind"]
         with st.container(gap="xsmall", key=f"change_{field}"):
             st.markdown(f"`{field}` &nbsp;{KINDS[kind]}")
+            if kind == "updated" and (lines := _script_difference(change)):
+                is_long = len(lines) > UNSCROLLED_LINES_MAX
+                st.code("\n".join(lines), language="diff", height=300 if is_long else "content")
+                continue
             sides = list(HEADS) if kind == "conflict" else ["mine", "theirs"]
             for column, side in zip(st.columns(len(sides)), sides, strict=True):
                 text = _value(change.get(side))
@@ -63,6 +69,14 @@ def show_changes(plan: types.TemplateUpgrade) -> dict[str, Side]:
                 if chosen:
                     decided[field] = chosen
     return decided
+
+
+def _script_difference(change: types.TemplateChange) -> list[str]:
+    """Return the lines in which two scripts differ, or none if the values are not scripts."""
+    old, new = change["mine"], change["theirs"]
+    if not (isinstance(old, str) and isinstance(new, str) and "\n" in old):
+        return []
+    return [*difflib.unified_diff(old.splitlines(), new.splitlines(), lineterm="")][2:]
 
 
 def _value(value: Any) -> str:

@@ -6,18 +6,12 @@ import csv
 import io
 import json
 import os
-from contextlib import closing
 from datetime import UTC, datetime, timedelta
-from tempfile import TemporaryFile
 from zoneinfo import ZoneInfo
 
 import pytest
 
-from app.client.api import ApiClient
-from app.client.code_lock import template_commands
-from app.client.code_packing import pack, upload
 from engine.core.clock import SystemClock
-from engine.model.jobs.code import code_document
 from tests.features.templates.test_programs_integration import (
     AWKWARD,
     NUMBERS,
@@ -65,11 +59,7 @@ def project(node, tmp_path):
 def install_with_code(project, ref, /, **values):
     """Create a job that has the project as its code and covers a day, and return its name."""
     job = {"name": f"job-{next(NUMBERS)}", "template": ref, "version": "2.0.0", "values": values}
-    job |= {"covers": "previous-day", "enabled": False}
-    with TemporaryFile() as archive, closing(ApiClient(project.node.url)) as client:
-        code = pack(project.folder, template_commands(job), archive).code
-        upload(client, "default", code.digest, archive)
-    project.apply(job | {"code": code_document(code)})
+    project.apply(job | {"code": ".", "covers": "previous-day", "enabled": False})
     return job["name"]
 
 
