@@ -14,6 +14,7 @@ from app.formats.pipeline_source import PipelineSource, StepSource, find_pipelin
 from app.sdk.chronos_client.pipeline import CommandOptions, PipelineOptions, StepOptions
 from app.sdk.chronos_client.step_runner import ENTRY_VARIABLE, INPUTS_VARIABLE, RUN_PARAMETERS
 from engine.core.errors import InvalidDocument
+from engine.model.jobs.image_form import ENGINES, IMAGE_FIELDS, MACHINE_OPTIONS, target_in_image
 from engine.model.validation.reader import one_of
 from engine.timing.schedule_words import read_schedule
 
@@ -22,7 +23,7 @@ _COMMAND_OPTIONS: Final = CommandOptions.__optional_keys__
 _SHAPES: Final[dict[str, type]] = {
     **dict.fromkeys(("labels", "env", "inputs", "fields", "retry_policy"), dict),
     **dict.fromkeys(("secrets", "after"), list),
-    **dict.fromkeys(("schedule", "timezone", "code", "host", "each"), str),
+    **dict.fromkeys(("schedule", "timezone", "code", "host", "each", "image"), str),
     "retries": int,
 }
 """The types of the options that are converted here. The node checks all others."""
@@ -61,6 +62,7 @@ class _Compiler:
         pipeline = self._pipeline
         if not pipeline.steps:
             self._refuse(pipeline, f"{pipeline.name} has no steps", "decorate functions with .step")
+        self._check_engine_is_used()
         before = {name: self._earlier_steps(step) for name, step in pipeline.steps.items()}
         try:
             TopologicalSorter(before).prepare()
@@ -122,7 +124,7 @@ class _Compiler:
     def _node(self, step: StepSource) -> Document:
         node = {name: value for name, value in step.options.items() if name not in _COMMAND_OPTIONS}
         defaults, own = _command_fields(self._options), _command_fields(step.options)
-        config = defaults | own
+        config = _inherited(defaults, own) | own
         env = defaults.get("env", {}) | own.get("env", {})
         if inputs := [name for name in step.parameters if name in self._options.get("inputs", ())]:
             members = ", ".join(f'"{name}": inputs["{name}"]' for name in inputs)
@@ -138,7 +140,28 @@ class _Compiler:
         config["run"] = f"exec python -m chronos_client.step_runner {arguments}"
         if env:
             config["env"] = dict(sorted(env.items()))
-        return {"type": "script", "config": config, **node}
+        kind, config = self._target(step, config)
+        return {"type": kind, "config": config, **node}
+
+    def _target(self, step: StepSource, config: Document) -> tuple[str, Document]:
+        """Return the type and the options of a step, which runs on a machine or in an image."""
+        command = {name: value for name, value in config.items() if name not in IMAGE_FIELDS}
+        # The pipeline may name an engine for only those steps that have an image.
+        if not (config.get("image") or any(step.options.get(name) for name in ENGINES)):
+            return "script", command
+        try:
+            return target_in_image(command, config)
+        except InvalidDocument as error:
+            problem = error.problems[0]
+            self._refuse(step, f"{problem.field} {problem.reason}", problem.hint)
+
+    def _check_engine_is_used(self) -> None:
+        has_image = any("image" in step.options for step in self._pipeline.steps.values())
+        for name in () if has_image or self._options.get("image") else ENGINES:
+            if name in self._options:
+                self._refuse(
+                    self._pipeline, f"{name} needs an image", 'add image="python:3.12-slim"'
+                )
 
     def _path_in_code(self) -> str:
         """Return the file's path in the folder that is packed, which is its own or one above."""
@@ -150,6 +173,18 @@ class _Compiler:
         if not re.fullmatch(r"[\w./-]+", path):  # its inline metadata would not be found
             self._refuse(self._pipeline, f"{path} has a space or a symbol", "rename the file")
         return path
+
+
+def _inherited(defaults: Document, own: Document) -> Document:
+    """Return a pipeline's options without those that a step's own choice of a place replaces."""
+    replaced: set[str] = set()
+    if own.get("image"):
+        replaced |= MACHINE_OPTIONS.keys()
+    elif own.get("labels"):
+        replaced.add("image")
+    if not own.keys().isdisjoint(ENGINES):
+        replaced.update(ENGINES)
+    return {name: value for name, value in defaults.items() if name not in replaced}
 
 
 def _command_fields(options: Mapping[str, Any]) -> Document:

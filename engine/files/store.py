@@ -12,7 +12,7 @@ from contextlib import suppress
 from enum import StrEnum
 from functools import reduce
 from pathlib import Path
-from typing import BinaryIO, Final, NamedTuple
+from typing import IO, Final, NamedTuple
 
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData
@@ -60,7 +60,7 @@ class Entry(NamedTuple):
         return file_space(self.size)
 
 
-def chunks_of(file: BinaryIO) -> Iterator[bytes]:
+def chunks_of(file: IO[bytes]) -> Iterator[bytes]:
     """Yield the rest of a file in parts of a bounded size."""
     while chunk := file.read(CHUNK_BYTES):
         yield chunk

@@ -135,6 +135,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((6, "the field max_wait of a command"))
     if spec.target is not None and any(map(_has_crontab_options, spec.parts)):
         requirements.append((7, "the fields conditional and sendmail of a command"))
+    if spec.target is not None and any(part.runs_in_image for part in spec.parts):
+        requirements.append((7, "the field run of a container or a Kubernetes Job"))
     if spec.target is not None and any(map(_has_driver_options, spec.parts)):
         requirements.append((5, "a database URL with a parameter other than sslmode"))
     if spec.report and (spec.report.channel or "/" in spec.report.kind):

@@ -14,6 +14,7 @@ from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import display_now, exact_time, short_day
 from app.console.widgets.live import showing_errors
+from engine.model.jobs.image_form import ENGINES
 from pages.files.file_card import ResultFile
 from pages.files.results import STYLE, show_results
 from pages.jobs.definition import protocol_of
@@ -31,7 +32,9 @@ RESULT_PARAM: Final = "result"
 
 def job_results(console: Console, shown: ShownJob) -> None:
     """Show the files of the latest successful day, or of the chosen one, if the job has any."""
-    if protocol_of(shown.job) not in ("command", "workflow"):
+    protocol = protocol_of(shown.job)
+    runs_in_image = protocol in ENGINES and "run" in shown.job["dispatch"][protocol]
+    if not (runs_in_image or protocol in ("command", "workflow")):
         return
     try:
         results = console.client.jobs.list_results(shown.job["id"], limit=RESULTS_READ)

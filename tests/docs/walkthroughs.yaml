@@ -297,6 +297,8 @@ targets/grpc:
   skip: {config connection test: needs a gRPC server, config connection set billing --descriptors: needs protoc}
 targets/http:
   skip: {curl: is a request of the target}
+targets/images:
+  setup: chronosctl config connection set cluster --url https://api.example.com:6443
 targets/kubernetes:
   setup: cp "$CERTIFICATE" ca.crt && chronosctl config secret set pg <<< "$PASSWORD"
 targets/plugins:

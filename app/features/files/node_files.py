@@ -33,13 +33,15 @@ NOT_UPGRADED: Final = "no files are stored until all nodes are upgraded"
 class NodeFiles:
     """Implements `ClusterFiles` with the node's store. It works in any event loop."""
 
+    sdk = SDK_FOLDER
+
     def __init__(self, node: NodeContext):
         self._node = node
         self._store = node.dispatch.contents
         self._copier = node.get(ContentCopier)
 
     def workspaces(self) -> Workspaces:
-        workspaces = Workspaces(WorkArea(self._node.data_dir), self, SDK_FOLDER)
+        workspaces = Workspaces(WorkArea(self._node.data_dir), self, self.sdk)
         workspaces.remove_abandoned()
         return workspaces
 
@@ -52,9 +54,22 @@ class NodeFiles:
         return self._store.path(content)
 
     async def copy_upstream(self, order: Order, file: UpstreamFile, target: Path) -> None:
+        await asyncio.to_thread(shutil.copyfile, await self.upstream_path(file), target)
+
+    async def upstream_path(self, file: UpstreamFile) -> Path:
         content = ContentId(Area.FILES, file.namespace, file.digest)
         await self._copier.fetch(content, file.size_bytes)
-        await asyncio.to_thread(shutil.copyfile, self._store.path(content), target)
+        return self._store.path(content)
+
+    async def seal(self, text: str, work_name: str) -> str:
+        keyring = self._node.replication.keyring
+        await keyring.ready()
+        return keyring.seal(text, f"the files of {work_name}")
+
+    async def unseal(self, sealed: str, work_name: str) -> str:
+        keyring = self._node.replication.keyring
+        await keyring.ready()
+        return keyring.decrypt(sealed, f"the files of {work_name}")
 
     def save(self, order: Order, chunks: Iterable[bytes]) -> str:
         return self._store.add(Area.FILES, order.namespace, chunks).digest

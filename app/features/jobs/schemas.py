@@ -158,6 +158,12 @@ class JobDocument(ResponseModel):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]

@@ -31,7 +31,7 @@ from engine.model.targets.shell_command import Line
 from engine.timing.periods import Dates
 
 _LOCAL_OPTIONS: Final = Line.model_fields.keys()
-"""All but the options that choose a machine, a user or a sandbox."""
+"""All but the options that choose a machine, an image, a user or a sandbox."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,6 +72,8 @@ def run_here(command: LocalCommand) -> LocalResult:
     Raises:
         InvalidDocument: it cannot be started.
     """
+    if image := command.options.get("image"):
+        print_notice(f"{command.name} runs with this machine's programs, and not in {image}")
     with TemporaryDirectory(prefix="chronos-") as scratch:
         try:
             return asyncio.run(_Attempt(command, Path(scratch)).run())

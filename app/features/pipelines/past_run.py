@@ -16,6 +16,7 @@ from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import evaluate
 from engine.model.jobs.document import parse_job
 from engine.model.runs.inputs import resolve_expressions
+from engine.model.targets.shell_command import Line
 from engine.model.workflows.workflow import workflow_id
 from engine.timing.periods import Covers, Dates
 
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 FAILED: Final = ("failed", "unknown")
+_NO_COMMAND: Final = (
+    "only a command can run on this machine; for a request, use chronosctl run replay"
+)
 
 
 class PastRun:
@@ -38,6 +42,9 @@ class PastRun:
     def read_options(self) -> dict[str, Any]:
         """Return the command's options with the run's values. Anything sensitive is redacted."""
         request: Any = self.run["request"]
+        spec, _ = parse_job(self._config)
+        if not spec.steps.get(self.run["job_id"].partition(".")[2], spec).has_workspace:
+            refuse(_NO_COMMAND)
         if "options" in request:
             return dict(request["options"])
         try:
@@ -96,8 +103,8 @@ def _command_run(client: ApiClient, run_id: str) -> types.ExecutionDetail:
     run = client.executions.read(run_id)
     if run["request"] and run["request"]["method"] == "STEPS":
         return _command_run(client, _failed_step_run(client, run))
-    if not (run["request"] and run["request"]["url"].startswith("command:")):
-        refuse("only a command can run on this machine; for a request, use chronosctl run replay")
+    if not (run["request"] and run["request"]["method"] == Line.METHOD):
+        refuse(_NO_COMMAND)
     return run
 
 

@@ -11,10 +11,10 @@ from typing import Final, NamedTuple
 from app.cli.documents import FileDocument, is_job, reference, reject_duplicate_jobs
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.document import parse_job
-from engine.model.jobs.job import COMMAND, JobSpec
+from engine.model.jobs.job import JobSpec
 from engine.model.targets.workflow import INSTANT_STEP_TYPES, WorkflowSteps
 from engine.model.workflows.workflow import Graph
-from engine.model.workflows.workflow_document import SCRIPT, as_job, workflow_field_paths
+from engine.model.workflows.workflow_document import as_job, workflow_field_paths
 from engine.timing.periods import Dates
 
 _HINT: Final = "apply it, and use chronosctl job run"
@@ -79,12 +79,13 @@ def _read(entry: FileDocument) -> TrialJob:
 
 def _unsupported(spec: JobSpec, graph: Graph | None) -> Iterator[Problem]:
     if graph is None:
-        if spec.protocol != COMMAND:
+        if not spec.has_workspace:
             yield Problem(spec.name, "only commands can be tried on this machine", _HINT)
         return
     for name, node in graph.nodes.items():
         conditions = {edge.when for edge in graph.before.get(name, ())}
-        if node.type not in (SCRIPT, COMMAND, *INSTANT_STEP_TYPES):
+        is_command = name in spec.steps and spec.steps[name].has_workspace
+        if not (is_command or node.type in INSTANT_STEP_TYPES):
             yield Problem(f"nodes.{name}", f"a step of the type {node.type} cannot be tried", _HINT)
         elif conditions - {"success"} or node.condition != "all_success" or node.compensates:
             yield Problem(f"nodes.{name}", "only steps that follow successes can be tried", _HINT)

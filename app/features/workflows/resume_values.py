@@ -13,13 +13,12 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId
 from engine.model.expressions.errors import ExpressionError, OverBudget
 from engine.model.expressions.expression import Work, evaluate
-from engine.model.jobs.job import COMMAND, Job
+from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext
 from engine.model.runs.inputs import resolve_expressions
 from engine.model.workflows.checkpoint import NO_ENTRY, entry_keys, entry_path
 from engine.model.workflows.step_changes import RunValues, changed_value, paths_in
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, job_run_by
-from engine.model.workflows.workflow_document import SCRIPT
 from engine.scheduler.run_values import completed_context, previous_fire_time, variables_of
 from engine.scheduler.step_values import StepValues
 from engine.state.view import View
@@ -83,7 +82,7 @@ class ResumeValues:
 def _steps_with_new_code(view: View, job: Job, past: PastRun) -> set[str]:
     nodes, changed = graph_of(job).nodes, set[str]()
     if past.code != (job.spec.code.digest if job.spec.code else ""):
-        changed = {name for name, node in nodes.items() if node.type in (SCRIPT, COMMAND)}
+        changed = {name for name, step in job.spec.steps.items() if step.has_workspace}
     called = {
         name: other.spec.code.digest
         for name in nodes

@@ -27,6 +27,12 @@ class CommandOptions(TypedDict, total=False):
     host: str
     """The worker that runs the step. It is short for `labels={"host": ...}`."""
     labels: Mapping[str, str]
+    image: str
+    """The container image in which the step runs, such as `python:3.12-slim`."""
+    container: str | Mapping[str, Any]
+    """The connection to the Docker or Podman engine that runs the image, or all its options."""
+    kubernetes: str | Mapping[str, Any]
+    """The connection to the Kubernetes cluster that runs the image, or all its options."""
     secrets: Sequence[str]
     """Secrets that become environment variables, in upper case and with `_` for `-` and `.`."""
     env: Mapping[str, str]

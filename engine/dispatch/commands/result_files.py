@@ -7,7 +7,7 @@ import stat
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Final, NamedTuple, TypeAlias
+from typing import IO, Final, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -26,7 +26,7 @@ HAS_SECRET: Final = "it contains one of the run's secrets"  # a message
 _READ_FLAGS: Final = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK
 
 
-class _Withheld(Exception):
+class Withheld(Exception):
     """A file must not be stored. The message gives the reason."""
 
 
@@ -42,23 +42,76 @@ def store_files(folder: Path, secrets: Sequence[str], save: SaveContent) -> Resu
     return _Collector(folder, secrets, save).collect()
 
 
+def within_count(files: list[StoredFile]) -> list[StoredFile]:
+    """Withhold the file beyond the limit of their number, which stands for all later ones."""
+    if len(files) > limits.RUN_FILES.maximum:
+        files[-1] = files[-1].withheld(f"it {limits.RUN_FILES.reason}, as do any later ones")
+    return files
+
+
+class FileSaver:
+    """Applies the rules for one attempt's files, wherever they come from.
+
+    Its checks raise `Withheld`. `stack` is the exception that one of the files has recorded.
+    """
+
+    def __init__(self, secrets: Sequence[str], save: SaveContent):
+        self._secrets = tuple(secrets)
+        self._search = FileSearch(secrets)
+        self._save = save
+        self._bytes_left = limits.RUN_FILES_SIZE.maximum
+        self.stack: Stack | None = None
+
+    def check_name(self, path: str, *, is_link: bool) -> None:
+        if problem := name_problem(path):
+            raise Withheld(problem)
+        if redact(path, self._secrets) != path:
+            raise Withheld(HAS_SECRET)
+        if is_link:
+            raise Withheld("it is a link; copy the file instead")
+
+    def check_size(self, size: int) -> None:
+        if size > self._bytes_left:
+            raise Withheld(f"it {limits.RUN_FILES_SIZE.reason}")
+
+    def store(self, path: str, file: IO[bytes]) -> StoredFile:
+        """Store a file whose name has been checked, or raise `Withheld` or `OSError`."""
+        if path == STACK_FILE:
+            content = _redacted_stack(file.read(STACK_BYTES_MAX), self._secrets)
+            digest, size = self._save(self._checked([content])), len(content)
+            self.stack = msgspec.json.decode(content, type=Stack)
+        else:
+            digest, size = self._save(self._checked(chunks_of(file))), file.tell()
+        self._bytes_left -= size
+        return StoredFile(name=path, size_bytes=size, digest=digest)
+
+    def withheld(self, path: str, size: int, problem: str) -> StoredFile:
+        shown = redact(printable(path), self._secrets)
+        return StoredFile(name=shown, size_bytes=size, problem=problem)
+
+    def _checked(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
+        overlap, tail, size = self._search.overlap, b"", 0
+        for chunk in chunks:
+            self.check_size(size := size + len(chunk))
+            if overlap:  # the run has secrets
+                searched = tail + chunk
+                if self._search.is_in(searched):
+                    raise Withheld(HAS_SECRET)
+                tail = searched[-overlap:]
+            yield chunk
+
+
 class _Collector:
     """Reads a folder that its owner may still be changing, possibly with more rights than them."""
 
     def __init__(self, folder: Path, secrets: Sequence[str], save: SaveContent):
         self._folder = folder
-        self._secrets = tuple(secrets)
-        self._search = FileSearch(secrets)
-        self._save = save
+        self._saver = FileSaver(secrets, save)
         self._owner = folder.lstat().st_uid
-        self._bytes_left = limits.RUN_FILES_SIZE.maximum
-        self._stack: Stack | None = None
 
     def collect(self) -> ResultFiles:
-        found = [*islice(self._files(), limits.RUN_FILES.maximum + 1)]
-        if len(found) > limits.RUN_FILES.maximum:
-            found[-1] = found[-1].withheld(f"it {limits.RUN_FILES.reason}, as do any later ones")
-        return ResultFiles(found, self._stack)
+        found = within_count([*islice(self._files(), limits.RUN_FILES.maximum + 1)])
+        return ResultFiles(found, self._saver.stack)
 
     def _files(self) -> Iterator[StoredFile]:
         for path, folders, names, descriptor in os.fwalk(self._folder):
@@ -70,46 +123,25 @@ class _Collector:
                 yield self._file(prefix + name, name, descriptor)
 
     def _file(self, path: str, name: str, folder: int) -> StoredFile:
-        shown, size = redact(printable(path), self._secrets), 0
+        size = 0
         try:
             status = os.stat(name, dir_fd=folder, follow_symlinks=False)
             size = status.st_size
-            _check_entry(path, shown, status)
+            self._saver.check_name(path, is_link=stat.S_ISLNK(status.st_mode))
             with open(os.open(name, _READ_FLAGS, dir_fd=folder), "rb") as file:
                 self._check(os.fstat(file.fileno()))
-                if path == STACK_FILE:
-                    content = _redacted_stack(file.read(STACK_BYTES_MAX), self._secrets)
-                    digest, size = self._save(self._checked([content])), len(content)
-                    self._stack = msgspec.json.decode(content, type=Stack)
-                else:
-                    digest, size = self._save(self._checked(chunks_of(file))), file.tell()
-        except _Withheld as reason:
-            return StoredFile(name=shown, size_bytes=size, problem=str(reason))
+                return self._saver.store(path, file)
+        except Withheld as reason:
+            return self._saver.withheld(path, size, str(reason))
         except OSError as error:
-            problem = f"it could not be copied: {error.strerror}"
-            return StoredFile(name=shown, size_bytes=size, problem=problem)
-        self._bytes_left -= size
-        return StoredFile(name=shown, size_bytes=size, digest=digest)
+            return self._saver.withheld(path, size, f"it could not be copied: {error.strerror}")
 
     def _check(self, status: os.stat_result) -> None:
         if not stat.S_ISREG(status.st_mode):
-            raise _Withheld("it is not a regular file")
+            raise Withheld("it is not a regular file")
         if status.st_uid != self._owner and not status.st_mode & stat.S_IROTH:
-            raise _Withheld("it belongs to another user")
-        if status.st_size > self._bytes_left:
-            raise _Withheld(f"it {limits.RUN_FILES_SIZE.reason}")
-
-    def _checked(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
-        overlap, tail, size = self._search.overlap, b"", 0
-        for chunk in chunks:
-            if (size := size + len(chunk)) > self._bytes_left:
-                raise _Withheld(f"it {limits.RUN_FILES_SIZE.reason}")
-            if overlap:  # the run has secrets
-                searched = tail + chunk
-                if self._search.is_in(searched):
-                    raise _Withheld(HAS_SECRET)
-                tail = searched[-overlap:]
-            yield chunk
+            raise Withheld("it belongs to another user")
+        self._saver.check_size(status.st_size)
 
 
 def _redacted_stack(content: bytes, secrets: Sequence[str]) -> bytes:
@@ -117,19 +149,9 @@ def _redacted_stack(content: bytes, secrets: Sequence[str]) -> bytes:
     try:
         stack = msgspec.json.decode(content, type=Stack)
     except msgspec.DecodeError:
-        raise _Withheld("it is not a complete stack") from None
+        raise Withheld("it is not a complete stack") from None
     document = msgspec.json.decode(msgspec.json.encode(stack))
     return msgspec.json.encode(map_texts(document, lambda _, text: redact(text, secrets), ""))
-
-
-def _check_entry(path: str, shown: str, status: os.stat_result) -> None:
-    """Refuse a file before it is opened. `shown` is its path with the secrets redacted."""
-    if problem := name_problem(path):
-        raise _Withheld(problem)
-    if shown != path:
-        raise _Withheld(HAS_SECRET)
-    if stat.S_ISLNK(status.st_mode):
-        raise _Withheld("it is a link; copy the file instead")
 
 
 def _can_enter(name: str, parent: int) -> bool:

@@ -139,16 +139,9 @@ class Workspace:
         )
 
     async def _fetch_upstream(self, files: Sequence[UpstreamFile]) -> None:
-        for file in files:
-            if file.problem:
-                raise Refused(
-                    f"the upstream file {file.path} is not available, because {file.problem}; "
-                    "fix the run that writes it, and repeat that run"
-                )
+        check_upstream(files)
         folder = self._create(UPSTREAM_VARIABLE)
         for file in files:
-            if problem := name_problem(file.path):
-                raise Refused(f"an upstream file cannot be written, because {problem}")
             (folder / file.path).parent.mkdir(parents=True, exist_ok=True)
             try:
                 await self._source.copy_upstream(self._order, file, folder / file.path)
@@ -182,16 +175,13 @@ class Workspace:
         if not self._order.stores_log:  # the job handles data that must not be stored
             env = {STACK_VARIABLE: "off"} | env
         env = with_search_path(env, "PYTHONPATH", code, f"{code}/src")
-        run = _notebook_command(path) if (path := notebook_of(command.run)) else command.run
+        run = notebook_command(path) if (path := notebook_of(command.run)) else command.run
         update = {"env": env, "directory": command.directory or code, "run": run}
         return command.model_copy(update=update)
 
     async def with_files(self, report: AttemptReport, *, knows_secrets: bool) -> AttemptReport:
         """Store what the command has left, and return the report with those files."""
-        absent = (file for file in self._order.upstream or () if file.is_absent)
-        report = report.with_warnings(
-            *(f"{UPSTREAM_VARIABLE} lacks {file.path}, because {file.problem}" for file in absent)
-        )
+        report = with_absent_upstream(report, self._order.upstream or ())
         if self.error:
             return report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
         if FILES_VARIABLE not in self._variables:
@@ -260,7 +250,27 @@ class Workspaces:
                 _remove_all([folder for folder in folders if folder.stem not in running])
 
 
-def _notebook_command(path: str) -> str:
+def check_upstream(files: Iterable[UpstreamFile]) -> None:
+    """Raise `Refused` if a file that a command needs was never stored, or has no safe path."""
+    for file in files:
+        if file.problem:
+            raise Refused(
+                f"the upstream file {file.path} is not available, because {file.problem}; "
+                "fix the run that writes it, and repeat that run"
+            )
+        if problem := name_problem(file.path):
+            raise Refused(f"an upstream file cannot be written, because {problem}")
+
+
+def with_absent_upstream(report: AttemptReport, files: Iterable[UpstreamFile]) -> AttemptReport:
+    """Return a report with a warning for each upstream folder that was left out."""
+    absent = (file for file in files if file.is_absent)
+    return report.with_warnings(
+        *(f"{UPSTREAM_VARIABLE} lacks {file.path}, because {file.problem}" for file in absent)
+    )
+
+
+def notebook_command(path: str) -> str:
     """Return the command that runs a notebook in its folder, and keeps it even if a cell fails."""
     notebook = PurePosixPath(path)
     folder, name = shlex.quote(f"./{notebook.parent}"), shlex.quote(notebook.name)

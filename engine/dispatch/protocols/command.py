@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import signal
 from collections.abc import Callable, Collection
+from pathlib import Path
 from typing import Any, Final, Protocol
 
 from msgspec import UNSET, structs
@@ -48,7 +49,19 @@ STORING_FILES_US: Final = 600_000_000
 
 
 class ClusterFiles(ContentSource, Protocol):
-    """A node's access to the cluster's code and files, for its own commands and for workers'."""
+    """A node's access to the cluster's code and files, for commands on any machine or image."""
+
+    sdk: Path
+    """The folder of the package `chronos_client`."""
+
+    async def upstream_path(self, file: UpstreamFile) -> Path:
+        """Return the path of an upstream file on this node, or raise `ChronosError`."""
+
+    async def seal(self, text: str, work_name: str) -> str:
+        """Encrypt a list of the files of remote work for other nodes, or raise `ChronosError`."""
+
+    async def unseal(self, sealed: str, work_name: str) -> str:
+        """Decrypt what `seal` returned for the same work, or raise `ChronosError`."""
 
     async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
         """Return the files of the work before an attempt, or raise `ChronosError`."""

@@ -155,7 +155,11 @@ async def _with_log(result: AttemptResult, reconciler: Reconciler, log: LogWrite
         return result
     work = reconciler.work
     is_in_log = bool(work and work.has_failed_by_itself)
-    report = await log.finish(work.report if work else NO_REPORT, finds_cause=is_in_log)
+    report, stack = work.report if work else NO_REPORT, None
+    if work and (workspace := work.workspace):
+        report = workspace.added_to(report)
+        stack = workspace.results.stack if workspace.results else None
+    report = await log.finish(report, finds_cause=is_in_log, stack=stack)
     return result if report == NO_REPORT else structs.replace(result, report=report)
 
 

@@ -5,6 +5,9 @@ find or start ──► wait for the end ─────────────
       └──────────────────┴──► has it ended after all? ───────────────┘
                                    └──► stop it, until the server confirms that
 
+Work with a workspace gets that before its command starts. Its files are fetched before its result
+is read, and after a timeout before it is removed.
+
 Each step is repeated while the server does not respond. Losing sight of work never ends it.
 """
 
@@ -27,7 +30,14 @@ from engine.core.waiting import wait_for_event
 from engine.dispatch.carrier import failure_result
 from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Throttled, Vanished
-from engine.dispatch.replies import EMPTY_REPLY, AttemptProgress, NotSent, Refusal, describe_error
+from engine.dispatch.replies import (
+    EMPTY_REPLY,
+    AttemptProgress,
+    NotSent,
+    Refusal,
+    Reply,
+    describe_error,
+)
 from engine.dispatch.timeout_text import within_timeout
 from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
@@ -40,6 +50,10 @@ REFUSED_S: Final = 15.0
 """How long refusals are retried, since a server that is starting may not know its users yet."""
 OUTPUT_S: Final = 30.0
 """How long the output of finished work may stall, before it is reported as incomplete."""
+FETCH_DELAYS_S: Final = (0, 0.5, 2, 5, 10, 15, 30, 30)
+"""The delay before each try to fetch the files of work that has ended."""
+FETCH_S: Final = 3600.0
+"""How long all those tries may take."""
 RETRY_DELAY_S_MAX: Final = 5.0
 CHECK_INTERVAL_S, CHECK_INTERVAL_S_MAX = 1.0, 15.0
 CHECK_INTERVAL_RATIO: Final = 0.1
@@ -167,18 +181,43 @@ class Reconciler:
 
     async def _is_over(self) -> bool:
         assert self.work is not None
-        return await self.work.has_ended(is_cached=True) or bool(self.work.fatal_error)
+        if await self.work.has_ended(is_cached=True):
+            return True
+        await self.work.supply()
+        return bool(self.work.fatal_error)
 
     async def _read_result(self, work: RemoteWork) -> AttemptResult:
         self._progress.mark_ended()
+        await self._fetch_files(work)
         if self._follower is not None:
             self._follower.cancel()
         with suppress(TimeoutError, Refusal):
             await self._read_output(work)
         try:
-            return self._progress.finish(await work.result())
+            return self._progress.finish(await _reply_of(work))
         except Refusal as failure:
             return _as_own_failure(work, failure_result(self._progress, failure))
+
+    async def _fetch_files(self, work: RemoteWork) -> None:
+        """Store the files of work with a workspace, or else record there why that failed."""
+        if (workspace := work.workspace) is None or self.result.done():
+            return
+        self._limit_wait(FETCH_S)
+        try:
+            async with asyncio.timeout(FETCH_S):
+                for delay_s in FETCH_DELAYS_S:
+                    await asyncio.sleep(delay_s)
+                    try:
+                        await work.fetch_files()
+                    except (OSError, NotSent) as error:
+                        workspace.error = str(error) or describe_error(error)
+                        self._note(workspace.error)
+                    else:
+                        return
+        except Refusal as refusal:
+            workspace.error = str(refusal)
+        except TimeoutError:
+            workspace.error = "copying them took more than an hour"
 
     async def _read_output(self, work: RemoteWork) -> None:
         """Read the rest of the output, for as long as more of it arrives."""
@@ -198,6 +237,11 @@ class Reconciler:
 
     async def _stop(self, work: RemoteWork) -> AttemptResult:
         waited_for, error = work.waits_for, work.fatal_error
+        has_timed_out = not (error or self.is_cancelled)
+        if work.workspace and has_timed_out:
+            self._limit_wait(work.grace_s)
+            await self._wait_until(work.halt)
+            await self._fetch_files(work)
         self._limit_wait(work.grace_s)
         await self._wait_until(work.stop)
         if error:
@@ -308,6 +352,17 @@ class Reconciler:
         reply = self.work.current_reply() if self.work else EMPTY_REPLY
         self._progress.reached = True
         return self._progress.finish(reply, error, AttemptOutcome.LOST, is_final=is_final)
+
+
+async def _reply_of(work: RemoteWork) -> Reply:
+    """Return the reply of work that has ended. Without its files, it has not succeeded."""
+    try:
+        reply = await work.result()
+    except Refusal as failure:
+        if work.workspace:
+            work.workspace.check_started(failure.reply)
+        raise
+    return work.workspace.checked(reply) if work.workspace else reply
 
 
 async def _follow(work: RemoteWork) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Iterator, Mapping
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import httpx
 
@@ -13,6 +13,9 @@ from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.replies import EMPTY_REPLY, NotSent, Refusal, Reply, describe_error
 from engine.model.runs.execution import Execution
 from engine.model.runs.report import NO_REPORT
+
+if TYPE_CHECKING:
+    from engine.dispatch.remote.workspace import RemoteWorkspace
 
 RETRY_DELAY_S: Final = 0.5
 
@@ -52,7 +55,10 @@ class RemoteWork(ABC):
         report: the values that the work has reported, once it has ended.
         timeout_us: how long the work may run.
         waits_for: why the work is not making progress, if that is known.
+        workspace: set if the work runs a command with code and files.
     """
+
+    workspace: RemoteWorkspace | None = None
 
     def __init__(self, request: Request, may_send: MaySend):
         self.request = request
@@ -91,6 +97,16 @@ class RemoteWork(ABC):
     @abstractmethod
     async def stop(self) -> bool:
         """Request the end of the work, and return whether the server confirms that it has ended."""
+
+    async def supply(self) -> None:  # noqa: B027  # optional for subclasses
+        """Copy the workspace into work that is waiting for it, unless `start` has done that."""
+
+    async def halt(self) -> bool:
+        """Request the end of a workspace's command, and return whether to fetch its files now."""
+        return True
+
+    async def fetch_files(self) -> None:  # noqa: B027  # optional for subclasses
+        """Store the results in the workspace."""
 
     async def follow(self) -> None:  # noqa: B027  # optional for subclasses
         """Collect output and set `changed` in the background, until cancelled."""

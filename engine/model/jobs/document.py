@@ -32,6 +32,7 @@ from engine.model.jobs.coverage import with_covers
 from engine.model.jobs.declared_inputs import input_document
 from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
 from engine.model.jobs.following import with_timing_of
+from engine.model.jobs.image_form import ENGINES
 from engine.model.jobs.job import (
     COMMAND,
     COMMAND_PROTOCOLS,
@@ -192,9 +193,10 @@ def parse_job(
     spec = with_upgrade_fields(reader, document, spec, stored.spec if stored else None)
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
-    if spec.code and not problems and not any(part.protocol == COMMAND for part in spec.parts):
-        reason = "only a command on a node or worker can use it, and the job has none"
-        reader.add_problem("code", reason, "remove it")
+    if spec.code and not problems and not any(part.has_workspace for part in spec.parts):
+        reason = "only a command on a node, on a worker or in an image can use it"
+        has_image = any(part.protocol in ENGINES for part in spec.parts)
+        reader.add_problem("code", reason, "write the command as run" if has_image else "remove it")
     if (reader.take("inputs"), reader.take("schedule_inputs")) != (None, None):
         from engine.model.jobs.inputs_document import with_declared_inputs  # few jobs have any
 

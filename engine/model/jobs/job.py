@@ -427,11 +427,21 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return self.dependencies is not None and self.dependencies.reads_outputs
 
     @property
+    def runs_in_image(self) -> bool:
+        """Whether the job runs a shell command in a container or as a Kubernetes Job."""
+        return self.target is not None and self.has_remote_work and "run" in self.target.options
+
+    @property
+    def has_workspace(self) -> bool:
+        """Whether the job runs a command that can get code and leave files."""
+        return self.protocol == COMMAND or self.runs_in_image
+
+    @property
     def reads_upstream_files(self) -> bool:
         """Whether a command gets the files of the work before it. Others are spared the copy."""
         if self.is_workflow:
             return self.code is not None or any(step.reads_upstream_files for step in self.parts)
-        if self.target is None or self.target.protocol != COMMAND:
+        if self.target is None or not self.has_workspace:
             return False
         options = self.target.options
         texts = (options.get("run", ""), *(options.get("env") or {}).values())

@@ -8,10 +8,11 @@ from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
+from engine.model.jobs.image_form import IMAGE_FIELDS, target_in_image
 from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
 from engine.timing.schedule_words import is_in_words, read_schedule
 
-SHORT_FIELDS: Final = frozenset({"command", "url", "host"})
+SHORT_FIELDS: Final = frozenset({"command", "url", "host", *IMAGE_FIELDS})
 CRON_DEFAULTS: Final[dict[str, Any]] = {
     "timeout": COMMAND_TIMEOUT,
     "concurrency": "allow",
@@ -62,6 +63,8 @@ def expanded(document: Mapping[str, Any], *, enabled: bool = True) -> Mapping[st
     defaults = CRON_DEFAULTS if "command" in given else {}
     if defaults and "guarantee" not in given:  # the user has not asked for `at_most_once`
         defaults = defaults | {"repeatable": True}
+    if "image" in given:  # it is not run as cron would run it
+        defaults = {name: value for name, value in defaults.items() if name != "as_cron"}
     return {"enabled": enabled, **defaults, **with_full_target(given)}
 
 
@@ -91,6 +94,10 @@ def expanded_patch(patch: Mapping[str, Any]) -> dict[str, Any]:
 def with_full_target(document: Mapping[str, Any]) -> dict[str, Any]:
     """Replace the short fields of a job document or a patch with `webhook` or `dispatch`."""
     fields = {name: value for name, value in document.items() if name not in SHORT_FIELDS}
+    image_fields = [name for name in IMAGE_FIELDS if document.get(name) is not None]
+    if image_fields and "command" not in document:
+        hint = "write the command too, or set the option under dispatch"
+        raise InvalidDocument([Problem(image_fields[0], "applies only to the field command", hint)])
     if not (short := [name for name in ("url", "command", "host") if name in document]):
         return fields
     others = [name for name in ("webhook", "dispatch") if document.get(name) is not None]
@@ -106,4 +113,5 @@ def with_full_target(document: Mapping[str, Any]) -> dict[str, Any]:
             hint = "make the host one of the labels"
             raise InvalidDocument([Problem("host", "cannot be combined with labels", hint)])
         options["labels"] = {"host": document["host"]}
-    return fields | {"dispatch": {"type": "command", "command": options}}
+    protocol, options = target_in_image(options, document) if image_fields else ("command", options)
+    return fields | {"dispatch": {"type": protocol, protocol: options}}

@@ -15,11 +15,14 @@ from engine.model.credentials.references import REFERENCE
 from engine.model.targets import protocol
 from engine.model.targets.server import Server
 from engine.model.targets.shell_command import (
+    WORKSPACE_MOUNT,
+    CommandInImage,
     GracePeriod,
     OutputLimit,
     SuccessCodes,
     check_absolute_path,
     checked_variables,
+    is_in_workspace,
 )
 from engine.model.validation.checked import reference_schema
 
@@ -57,6 +60,7 @@ class Container(Server):
     the leader node is used."""
     image: Annotated[str, Field(max_length=500)]
     """The container image, such as ghcr.io/acme/report:3 or alpine."""
+    run: CommandInImage = ""
     command: CommandLine = ""
     """The program and its arguments, as a line or a list. Defaults to the image's command. No shell
     is involved; to use one, write sh -c '...'."""
@@ -106,6 +110,14 @@ class Container(Server):
             raise ValueError(
                 "the container job has both a connection and a url; set only one of them"
             )
+        return self
+
+    @model_validator(mode="after")
+    def _check_run(self) -> Self:
+        if self.run and (self.command or self.entrypoint):
+            raise ValueError("run replaces the container's command and entrypoint; remove those")
+        if self.run and any(is_in_workspace(volume.split(":")[1]) for volume in self.volumes):
+            raise ValueError(f"{WORKSPACE_MOUNT} holds the run's files; mount the volume elsewhere")
         return self
 
     @field_validator("image")

@@ -13,12 +13,20 @@ from engine.core import limits
 from engine.model.connection import connection_of
 from engine.model.targets import protocol
 from engine.model.targets.server import Server
-from engine.model.targets.shell_command import OutputLimit, holds_secret
+from engine.model.targets.shell_command import (
+    WORKSPACE_MOUNT,
+    CommandInImage,
+    OutputLimit,
+    holds_secret,
+    is_in_workspace,
+)
 from engine.model.validation.checked import Duration
 
 Json: TypeAlias = dict[str, Any]
 
 KINDS: Final = ("Job", "CronJob", "PodTemplate")
+HOLDER: Final = "chronos-files"
+"""The name of the container and the volume that a Job with `run` gets for its files."""
 _NAME: Final = r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?"
 _SECRET_HINT: Final = "write ${secret:NAME}, or valueFrom with a secretKeyRef in a manifest"
 _EXPANDED: Final = re.compile(
@@ -43,6 +51,7 @@ class Kubernetes(Server):
     image: Annotated[str, Field(pattern=r"^\S*$", max_length=1_000)] = ""
     """The container image, such as registry.example.com/etl:2. This and the following fields
     describe one container. With a manifest or a CronJob, they override its first container."""
+    run: CommandInImage = ""
     command: Annotated[tuple[Text, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
     """The command that replaces the image's entry point."""
     args: Annotated[tuple[Text, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
@@ -121,6 +130,18 @@ class Kubernetes(Server):
             raise ValueError("the Kubernetes job needs an image, a manifest or a cronjob")
         return self
 
+    @model_validator(mode="after")
+    def _check_run(self) -> Self:
+        if not self.run:
+            return self
+        if self.command or self.args:
+            raise ValueError("run replaces the container's command and args; remove those")
+        if self.cronjob:
+            raise ValueError("run cannot be combined with cronjob; copy its template to manifest")
+        if self.manifest:
+            _check_single_pod(template_in(self.manifest)["spec"])
+        return self
+
     @property
     def place(self) -> str:
         """The Kubernetes namespace, and the name or image of what runs there."""
@@ -151,6 +172,26 @@ class Kubernetes(Server):
         if self.connection:
             return f"kubernetes:{self.connection}/{self.place}"
         return f"{connection_of(self.url).url.rstrip('/')}/{self.place}"
+
+
+def _check_single_pod(spec: Json) -> None:
+    """Refuse a Job that could run a command twice, or that has no room for its workspace."""
+    if spec.get("backoffLimit") or spec.get("backoffLimitPerIndex") or spec.get("podFailurePolicy"):
+        raise ValueError(
+            "with run, Chronos does the retrying; replace the manifest's backoffLimit and "
+            "podFailurePolicy with retry_policy"
+        )
+    if any(spec.get(name) not in (None, 1) for name in ("parallelism", "completions")):
+        raise ValueError("with run, a Job has one pod; use a workflow step with each for several")
+    main, *others = spec["template"]["spec"]["containers"]
+    if others:
+        raise ValueError(
+            "with run, a pod has one container; move the others to initContainers, with "
+            "restartPolicy: Always"
+        )
+    mounts = (mount for mount in main.get("volumeMounts") or () if isinstance(mount, dict))
+    if any(is_in_workspace(str(mount.get("mountPath"))) for mount in mounts):
+        raise ValueError(f"{WORKSPACE_MOUNT} holds the run's files; mount the volume elsewhere")
 
 
 def template_in(manifest: Json) -> Json:

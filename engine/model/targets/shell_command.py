@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from operator import not_
 from typing import Annotated, ClassVar, Final, TypeAlias
 
 from pydantic import AfterValidator, Field, ValidationInfo, field_validator
@@ -25,6 +26,8 @@ _EXPOSED_SECRET_MESSAGE: Final = (
 )
 _SECRET_HINT: Final = "store it separately, and write ${secret:NAME}"
 _DIRECTORY_VARIABLES: Final = ("PWD", "OLDPWD")
+WORKSPACE_MOUNT: Final = "/chronos"
+"""The folder of a container that has the code and the files of its command."""
 
 SuccessCodes: TypeAlias = Annotated[
     tuple[Annotated[int, Field(ge=0, le=255)], ...],
@@ -61,6 +64,32 @@ GracePeriod: TypeAlias = Annotated[
 ]
 
 
+def _check_command(run: str) -> str:
+    if REFERENCE.search(run):
+        raise ValueError(_EXPOSED_SECRET_MESSAGE)
+    return _reject_nul(run)
+
+
+# Release 0.1.4 refuses this option, so documents have it only if it is set.
+CommandInImage: TypeAlias = Annotated[
+    str,
+    Field(
+        max_length=limits.PAYLOAD.maximum,
+        exclude_if=not_,
+        description=(
+            "A shell command that replaces the image's own. As on a worker, it gets the job's "
+            "code, its packages and the upstream files, and its files are stored with the run."
+        ),
+    ),
+    AfterValidator(_check_command),
+]
+
+
+def is_in_workspace(path: str) -> bool:
+    """Return whether a volume at this path of a container would hide a part of its workspace."""
+    return f"{path}/".startswith(f"{WORKSPACE_MOUNT}/")
+
+
 class Line(Options):
     """Base options for a shell command: the command, its inputs and its success codes."""
 
@@ -85,9 +114,7 @@ class Line(Options):
     @field_validator("run")
     @classmethod
     def _names_no_secret(cls, run: str) -> str:
-        if REFERENCE.search(run):
-            raise ValueError(_EXPOSED_SECRET_MESSAGE)
-        return _reject_nul(run)
+        return _check_command(run)
 
     @field_validator("input")
     @classmethod

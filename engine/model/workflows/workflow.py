@@ -21,7 +21,7 @@ from engine.core.clock import FOREVER_US
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 from engine.model.jobs.compatibility import Behavior
-from engine.model.jobs.job import COMMAND, NO_RETRY_POLICY, Job, JobSpec, Target
+from engine.model.jobs.job import NO_RETRY_POLICY, Job, JobSpec, Target
 from engine.model.targets import options_of
 from engine.model.targets.workflow import (
     CONFIGS,
@@ -306,7 +306,7 @@ def step_job(workflow: Job, node: str) -> Job | None:
         separate_streams=workflow.spec.separate_streams,
         keep_log=workflow.spec.keep_log,
         covers=workflow.spec.covers,
-        code=workflow.spec.code if spec.protocol == COMMAND else None,
+        code=workflow.spec.code if spec.has_workspace else None,
         compatibility=tuple(filter(workflow.keeps, Behavior)),
     )
     return Job(

@@ -19,6 +19,7 @@ from engine.model.credentials.redaction import is_sensitive
 from engine.model.credentials.references import SECRETS
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import check, expressions_in
+from engine.model.jobs.image_form import ENGINES
 from engine.model.jobs.job import (
     COMMAND,
     COMMAND_ATTEMPTS,
@@ -203,7 +204,8 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
         hint = one_of(node.type, STEPS)
         raise InvalidDocument([Problem("type", f"{node.type!r} is not a step type", hint)])
     settings = {field: getattr(node, field) for field in STEP_JOB_FIELDS if getattr(node, field)}
-    if workflow.code and protocol == COMMAND:
+    is_command = protocol == COMMAND or (protocol in ENGINES and node.config.get("run"))
+    if workflow.code and is_command:
         settings = _COMMAND_DEFAULTS | settings
     if node.semaphores:
         settings["semaphores"] = [*node.semaphores]

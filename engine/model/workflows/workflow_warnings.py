@@ -12,7 +12,7 @@ from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import Problem
 from engine.model.credentials.literal_secrets import job_literal_secrets
 from engine.model.expressions.expression import referenced_paths
-from engine.model.jobs.job import COMMAND, Guarantee, JobSpec
+from engine.model.jobs.job import Guarantee, JobSpec
 from engine.model.targets import options_of
 from engine.model.targets.workflow import Node, WorkflowSteps, expressions_of
 from engine.model.workflows.step_changes import paths_in, request_paths
@@ -85,7 +85,7 @@ def _timeout_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
         return
     for name, step in spec.steps.items():
         is_shorter = not graph.nodes[name].timeout and step.timeout_us < spec.timeout_us
-        if is_shorter and step.protocol == COMMAND:
+        if is_shorter and step.has_workspace:
             reason = (
                 f"step {name} is stopped after {format_duration(step.timeout_us)}, "
                 "because steps do not inherit the workflow's timeout"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -19,6 +19,7 @@ from engine.model.connection import Connection
 from tests.contract.targets import LARGE, RESPONSE_LIMIT, SECRET, ReceivedIds
 from tests.kit.cluster import ROOT, free_ports, wait_for
 from tests.kit.logs import TemporaryLogs
+from tests.kit.servers.kubelet import Kubelet
 from tests.kit.servers.kubernetes import CRONJOBS, JOBS, Cluster
 
 MANUAL = ROOT / "docs/targets/kubernetes.md"
@@ -29,8 +30,8 @@ class KubernetesTarget:
     runs = 10
     goes_on = True
 
-    def __init__(self, folder: Path):
-        self.cluster = Cluster(folder, SECRET).start()
+    def __init__(self, folder: Path, node: Callable[..., Kubelet] = Kubelet):
+        self.cluster = Cluster(folder, SECRET, node).start()
         self._give_access()
         self.own = {"kubernetes": self._dispatcher}
         self.logs = TemporaryLogs()

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -40,9 +41,10 @@ class Cluster:
     Args:
         folder: where the cluster stores its files.
         token: the token of the user `chronos`, whose permissions come from RBAC roles.
+        node: creates the simulated node.
     """
 
-    def __init__(self, folder: Path, token: str):
+    def __init__(self, folder: Path, token: str, node: Callable[..., Kubelet] = Kubelet):
         folder.mkdir(parents=True, exist_ok=True)
         self.authority = Authority(folder / "tls")
         self.port, store, peers, manager = free_ports(4)
@@ -79,7 +81,7 @@ class Cluster:
         )
         self.kubeconfig = access = folder / "kubeconfig"
         access.write_text(self._access())
-        self._manager = Server(
+        self.manager = Server(
             [
                 *(program("kube-controller-manager"), f"--kubeconfig={access}", *tls),
                 *("--bind-address=127.0.0.1", f"--secure-port={manager}"),
@@ -90,13 +92,13 @@ class Cluster:
             folder / "manager",
         )
         unknown = Authority(folder / "node", "nobody")  # like a node with a self-signed certificate
-        self.kubelet = Kubelet(self.url, ADMIN, unknown.issue("kubelet"))
+        self.kubelet = node(self.url, ADMIN, unknown.issue("kubelet"))
 
     def start(self) -> Cluster:
         try:
             self._store.start()
             self.revive()
-            self._manager.start()
+            self.manager.start()
         except BaseException:
             self.stop()
             raise
@@ -119,7 +121,7 @@ class Cluster:
 
     def stop(self) -> None:
         self.kubelet.stop()
-        for server in (self._manager, self._api, self._store):
+        for server in (self.manager, self._api, self._store):
             server.stop()
 
     def ask(

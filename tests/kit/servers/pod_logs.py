@@ -5,7 +5,7 @@ from __future__ import annotations
 import ssl
 import threading
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -55,6 +55,8 @@ class LogServer(ThreadingHTTPServer):
     """Serves `logs`, by pod and container, at `/containerLogs/NAMESPACE/POD/CONTAINER`."""
 
     request_queue_size = 256
+    serve_exec: Callable[[BaseHTTPRequestHandler], None] | None = None
+    """Serves `/exec`, on a node that has it."""
 
     def __init__(self, certificate: tuple[Path, Path]):
         super().__init__(("127.0.0.1", 0), _Handler)
@@ -69,6 +71,9 @@ class _Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         url = urlsplit(self.path)
         with suppress(OSError):  # a client that follows the log may disconnect
+            if url.path.startswith("/exec/"):
+                self.server.serve_exec(self)
+                return
             self.send_response(200)
             self.end_headers()
             log = self.server.logs[tuple(url.path.split("/")[3:])]

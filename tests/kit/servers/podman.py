@@ -17,6 +17,8 @@ from tests.kit.servers import Server
 
 IMAGE: Final = "localhost/busybox:latest"
 PROGRAMS: Final = ("sh", "cat", "echo", "env", "head", "id", "pwd", "sleep", "tail", "tr", "yes")
+COPY_PROGRAMS: Final = ("mv", "tar", "wc")
+"""What a pod needs in addition, so that files can be copied in and out."""
 WAITS: Final = "trap on=1 USR1; echo one; until [ $on ]; do sleep 0.1; done; echo two"
 """Shell command that prints `one`, waits for SIGUSR1 and then prints `two`."""
 _CONFIG: Final = """
@@ -71,9 +73,18 @@ class Podman(Server):
         with socket.socket(socket.AF_UNIX) as trial:
             return trial.connect_ex(str(self._at)) == 0
 
+    @property
+    def environment(self) -> dict[str, str]:
+        """The variables with which a `command` runs."""
+        return self._environment
+
+    def command(self, *words: str) -> list[str]:
+        """Return the command line of a Podman command."""
+        return [*self._program, *words]
+
     def ask(self, *words: str, given: bytes = b"") -> str:
         """Run a Podman command and return its output."""
-        command = [*self._program, *words]
+        command = self.command(*words)
         done = subprocess.run(
             command, input=given, env=self._environment, capture_output=True, check=False
         )
@@ -107,7 +118,7 @@ def _busybox() -> bytes:
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as image:
         image.add(program, "bin/busybox")
-        for name in PROGRAMS:
+        for name in (*PROGRAMS, *COPY_PROGRAMS):
             link = tarfile.TarInfo(f"bin/{name}")
             link.type, link.linkname = tarfile.SYMTYPE, "busybox"
             image.addfile(link)

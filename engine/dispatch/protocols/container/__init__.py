@@ -21,6 +21,7 @@ from engine.dispatch.dispatcher import (
     WorkerLimits,
     dispatchers,
 )
+from engine.dispatch.protocols.command import ClusterFiles
 from engine.dispatch.protocols.container.engine import SOCKET, Engine
 from engine.dispatch.protocols.container.run import ContainerRun, remove_finished_containers
 from engine.dispatch.reactor import Reactor
@@ -49,6 +50,7 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
         socket: the socket of this node's own engine, if jobs may use it.
         is_alone: returns whether this is the only node, so that no leader with a different engine
             can take over.
+        files: returns the node's access to code and files, if it has any.
     """
 
     def __init__(
@@ -59,7 +61,9 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
         may_send: MaySend,
         socket: Path | None = None,
         is_alone: Callable[[], bool] = lambda: True,
+        files: Callable[[], ClusterFiles | None] = lambda: None,
     ):
+        self._files = files
         self._socket = socket
         self._is_alone = is_alone
         super().__init__(reactor, limits, clock, may_send)
@@ -81,7 +85,13 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
         return _Client(engine, self._is_tracked)
 
     def work(self, client: _Client, request: Request, log: LogWriter) -> ContainerRun:
-        return ContainerRun(client.engine, request, self._may_send, log)
+        if not request.job.spec.runs_in_image:
+            return ContainerRun(client.engine, request, self._may_send, log)
+        from engine.dispatch.protocols.container.workspace_run import WorkspaceRun  # few jobs
+        from engine.dispatch.remote.workspace import RemoteWorkspace
+
+        workspace = RemoteWorkspace(request, self._files(), self._clock)
+        return WorkspaceRun(client.engine, request, self._may_send, log, workspace)
 
     def is_shared(self, request: Request) -> bool:
         assert isinstance(request.options, Options)

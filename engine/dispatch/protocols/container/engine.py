@@ -142,11 +142,30 @@ class Engine:
             ) from None
         self._version = "/v" + ".".join(map(str, min(engine_version, API_VERSION_MAX)))
 
-    async def create(self, name: str, config: dict[str, Any]) -> None:
-        """Create a container without starting it."""
-        await self._call(
+    async def create(self, name: str, config: dict[str, Any]) -> str:
+        """Create a container without starting it, and return its ID."""
+        created = await self._call(
             "POST", "/containers/create", {"name": name}, json=config, timeout=_timeout(START_S)
         )
+        return str(created["Id"])
+
+    async def copy_in(self, container: str, archive: AsyncIterator[bytes]) -> None:
+        """Unpack a tar archive into the root directory of a container."""
+        await self._call(
+            "PUT",
+            f"/containers/{container}/archive",
+            {"path": "/"},
+            content=archive,
+            headers={"Content-Type": "application/x-tar"},
+            timeout=_timeout(START_S),
+        )
+
+    async def copy_out(self, container: str, path: str) -> AsyncGenerator[bytes, None]:
+        """Stream a tar archive of a folder in a container, which need not be running."""
+        url, timeout = f"{self._version}/containers/{container}/archive", _timeout(START_S)
+        async with self._request("GET", url, params={"path": path}, timeout=timeout) as response:
+            async for data in response.aiter_bytes():
+                yield data
 
     @asynccontextmanager
     async def attach_stdin(self, container: str, text: str) -> AsyncIterator[None]:

@@ -88,9 +88,9 @@ class ContainerRun(RemoteWork):
         """Create and start the container, pulling its image if necessary."""
         if self._options.pull == "always":
             await self._pull()
-        config = container_config(self._options, self.request)
+        config = self._config()
         try:
-            await self._engine.create(self.name, config)
+            identity = await self._engine.create(self.name, config)
         except Refused as refusal:
             # Docker and Podman report a duplicate name differently, so check for the container.
             existing = await self._engine.inspect_container(self.name)
@@ -102,10 +102,17 @@ class ContainerRun(RemoteWork):
                 raise
             else:
                 await self._pull()
-            await self._engine.create(self.name, config)
+            identity = await self._engine.create(self.name, config)
+        await self._prepare(identity)
         if text := self._options.input:
             await self._stdin_stack.enter_async_context(self._engine.attach_stdin(self.name, text))
         await self.send_start(self._engine.start(self.name))
+
+    def _config(self) -> dict[str, Any]:
+        return container_config(self._options, self.request)
+
+    async def _prepare(self, identity: str) -> None:
+        """Fill the container with this ID before it starts."""
 
     async def _discard(self) -> None:
         """Remove an unstarted container whose stdin was lost with the node that created it."""
@@ -143,7 +150,7 @@ class ContainerRun(RemoteWork):
     async def read_output(self) -> None:
         try:
             await self._log.read(partial(self._engine.log, self.name))
-            if self.request.execution.captures_output:
+            if self.request.execution.captures_output and not self.workspace:
                 self._step_output = await self._read_stdout()
         except Refused as refusal:  # some logging drivers do not support reading
             self._log_error = str(refusal)
@@ -152,6 +159,9 @@ class ContainerRun(RemoteWork):
 
     async def _read_output_file(self) -> None:
         report = structs.replace(NO_REPORT, peak_memory_bytes=self._memory << 20 or None)
+        if self.workspace:  # the file is among its results
+            self.report = report
+            return
         try:
             data = await self._engine.read_file(self.name, output_file(self.name), READ_BYTES)
         except Refused as refusal:

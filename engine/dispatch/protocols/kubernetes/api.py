@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import os
+from base64 import b64encode
 from collections.abc import AsyncGenerator, AsyncIterator, Coroutine
 from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import Any, Final, TypeVar
@@ -123,6 +125,23 @@ class Api:
             async for part in response.aiter_bytes():
                 yield part
 
+    @asynccontextmanager
+    async def websocket(
+        self, path: str, query: dict[str, Any], subprotocol: str
+    ) -> AsyncIterator[Any]:
+        """Provide the network stream of a WebSocket, whose handshake is complete."""
+        upgrade = {
+            "Connection": "Upgrade",
+            "Upgrade": "websocket",
+            "Sec-WebSocket-Version": "13",
+            "Sec-WebSocket-Key": b64encode(os.urandom(16)).decode(),
+            "Sec-WebSocket-Protocol": subprotocol,
+        }
+        async with self._request(self._streams, "GET", path, upgrade, params=query) as response:
+            if response.status_code != httpx.codes.SWITCHING_PROTOCOLS:
+                raise Refusal("a proxy in front of the API server does not pass WebSockets on")
+            yield response.extensions["network_stream"]
+
     async def close(self) -> None:
         """Wait briefly for background tasks, then close the client's connections."""
         if self._tasks:
@@ -136,14 +155,21 @@ class Api:
 
     @asynccontextmanager
     async def _request(
-        self, client: httpx.AsyncClient, method: str, path: str, **options: Any
+        self,
+        client: httpx.AsyncClient,
+        method: str,
+        path: str,
+        upgrade: dict[str, str] | None = None,
+        **options: Any,
     ) -> AsyncIterator[httpx.Response]:
         headers = await self._login.headers()
         try:
-            request = client.build_request(method, path, headers=headers, **options)
+            request = client.build_request(
+                method, path, headers=headers | (upgrade or {}), **options
+            )
             response = await self._send_shielded(client, request)
             try:
-                if not response.is_success:
+                if not (response.is_success or response.is_informational):
                     await response.aread()
                     raise _error_for_response(response, headers)
                 yield response

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from engine.model.targets.kubernetes import Json
+from engine.model.targets.kubernetes import HOLDER, Json
 
 UNINFORMATIVE_REASONS: Final = (
     None,
@@ -43,6 +43,8 @@ class Pod(NamedTuple):
         fatal_error: why the pod can never run.
         is_terminated: whether its deletion was requested, which may be why it ended.
         values: the `name=value` lines in the main container's termination message.
+        running: the names of its running containers.
+        exits: the name and the exit status of each container that has ended.
     """
 
     name: str
@@ -57,6 +59,8 @@ class Pod(NamedTuple):
     is_terminated: bool = False
     is_deleted: bool = False
     values: str = ""
+    running: frozenset[str] = frozenset()
+    exits: tuple[tuple[str, int], ...] = ()
 
     def deleted(self) -> Pod:
         """Return the summary of this pod after its deletion."""
@@ -77,7 +81,7 @@ def pod_of(resource: Json, first: str) -> Pod:
         may_fail = phase != "Succeeded" and entry["name"] not in sidecars
         pod = _with_container(pod, entry, is_main=entry["name"] == main, may_fail=may_fail)
     states = {entry["name"]: entry.get("state", {}) for entry in containers}
-    running = [name for name in states.keys() - sidecars if "running" in states[name]]
+    running = pod.running - sidecars - {HOLDER}
     if running and "terminated" in states.get(main, ()):
         pod = pod._replace(waits_for=f"{main} has exited, but {min(running)} is still running")
     return _with_conditions(pod._replace(is_terminated="deletionTimestamp" in metadata), status)
@@ -87,6 +91,10 @@ def _with_container(pod: Pod, entry: Json, *, is_main: bool, may_fail: bool) -> 
     state, name = entry.get("state", {}), entry["name"]
     ended = state.get("terminated") or entry.get("lastState", {}).get("terminated", {})
     code = ended.get("exitCode", 0) if may_fail else 0
+    if "running" in state:
+        pod = pod._replace(running=pod.running | {name})
+    elif "terminated" in state:
+        pod = pod._replace(exits=(*pod.exits, (name, ended.get("exitCode", 0))))
     if (is_main or code) and (ended or "running" in state):
         pod = pod._replace(logs=(*pod.logs, Log(pod.name, name, entry["restartCount"])))
     if is_main and _VALUES.match(message := ended.get("message") or ""):

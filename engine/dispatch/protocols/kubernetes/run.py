@@ -71,9 +71,8 @@ class KubernetesRun(RemoteWork):
     def _open_logs(self, job: Json) -> None:
         options = self._options
         written = environment_of(options.manifest and template_in(options.manifest), options.env)
-        self._output = Output(
-            options.output, self._log, [*self.secrets(written, environment_of(job, {}))]
-        )
+        self._secrets = tuple(self.secrets(written, environment_of(job, {})))
+        self._output = Output(options.output, self._log, self._secrets)
         self._logs = PodLogs(self._cluster, f"{self._core}/pods", self.request, self._output)
 
     # ---- finding and starting --------------------------------------------------------------------
@@ -96,13 +95,16 @@ class KubernetesRun(RemoteWork):
         return False
 
     async def start(self) -> None:
-        job = job_manifest(await self._template(), self._options, self.request, self.name)
+        job = self._manifest(await self._template())
         try:
             async with self._cluster.creations:
                 self._track(await self.send_start(self._api.create(f"{self._batch}/jobs", job)))
         except AlreadyExists:
             self.may_exist = True
             raise Throttled("the Job already exists") from None  # the next round finds it
+
+    def _manifest(self, template: Json) -> Json:
+        return job_manifest(template, self._options, self.request, self.name)
 
     async def _template(self) -> Json:
         if self._options.manifest:
@@ -173,6 +175,9 @@ class KubernetesRun(RemoteWork):
         return self._job_informer.is_watching(self.request.execution.id, self._uid)
 
     async def has_ended(self, *, is_cached: bool) -> bool:
+        return await self._has_job_ended(is_cached=is_cached)
+
+    async def _has_job_ended(self, *, is_cached: bool) -> bool:
         if not (self._is_gone or _completion(self._job)[0]):
             if not (is_cached and self._is_watched):
                 await self._read_job()
@@ -241,7 +246,7 @@ class KubernetesRun(RemoteWork):
         self.has_exited_cleanly = bool(self._pods) and not any(
             pod.is_active or pod.error for pod in self._pods.values()
         )
-        return self._is_gone and await self.has_ended(is_cached=True)
+        return self._is_gone and await self._has_job_ended(is_cached=True)
 
     @property
     def output_bytes(self) -> int:
@@ -275,9 +280,7 @@ class KubernetesRun(RemoteWork):
         (end, reason), pods = _completion(self._job), self._sorted_pods()[::-1]
         if not (end or self._saw_deletion):
             raise Vanished("the Kubernetes Job was deleted before its result could be read")
-        if not self._is_read:
-            self._output.notice(CUT_NOTICE)
-            self.report = self.report.with_warnings(CUT_WARNING)
+        self._note_unread_log()
         reply = self.current_reply()
         if end == "Complete" and not self._was_interrupted:
             succeeded = min(pods, key=lambda pod: bool(pod.error), default=None)
@@ -295,6 +298,11 @@ class KubernetesRun(RemoteWork):
             reason, reply = failed.error, reply._replace(status_code=failed.exit_status)
             self.has_failed_by_itself = 0 < failed.exit_status < 128 and not failed.is_evicted
         raise Refusal(reason, reply, is_doubtful=True)
+
+    def _note_unread_log(self) -> None:
+        if not self._is_read:
+            self._output.notice(CUT_NOTICE)
+            self.report = self.report.with_warnings(CUT_WARNING)
 
     def _read_values(self, pod: Pod | None) -> None:
         data = pod.values.encode(errors="replace") if pod else b""

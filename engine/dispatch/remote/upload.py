@@ -1,0 +1,93 @@
+"""The tar archive that brings an attempt's workspace into a container."""
+
+from __future__ import annotations
+
+import asyncio
+import tarfile
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path, PurePosixPath
+from typing import Final, NamedTuple
+
+from engine.dispatch.replies import Refusal
+from engine.files.store import CHUNK_BYTES
+
+_END: Final = bytes(2 * tarfile.BLOCKSIZE)
+
+
+class FilePart(NamedTuple):
+    """Content in a file of this node."""
+
+    path: Path
+    size: int
+    offset: int = 0
+
+
+class Upload:
+    """An archive that is read from the node's store while it is sent, and can be sent again.
+
+    Every user may change every entry, because the container's user is not known.
+    """
+
+    def __init__(self, prefix: str, now_s: int):
+        self._prefix, self._now_s = PurePosixPath(prefix), now_s
+        self._folders: set[PurePosixPath] = set()
+        self._parts: list[bytes | FilePart] = []
+
+    @property
+    def size(self) -> int:
+        sizes = (len(part) if isinstance(part, bytes) else part.size for part in self._parts)
+        return sum(sizes) + len(_END)
+
+    def add_folder(self, name: str | PurePosixPath) -> None:
+        """Add a folder, and those above it."""
+        path = PurePosixPath(name)
+        for folder in (*reversed(path.parents), path):
+            if folder not in self._folders:
+                self._folders.add(folder)
+                self._add_header(folder, tarfile.DIRTYPE, 0o777, 0)
+
+    def add_file(
+        self, name: str, content: bytes | FilePart, *, is_executable: bool = False
+    ) -> None:
+        path = PurePosixPath(name)
+        size = len(content) if isinstance(content, bytes) else content.size
+        self.add_folder(path.parent)
+        self._add_header(path, tarfile.REGTYPE, 0o777 if is_executable else 0o666, size)
+        self._parts += [content, bytes(-size % tarfile.BLOCKSIZE)]
+
+    def _add_header(self, path: PurePosixPath, kind: bytes, mode: int, size: int) -> None:
+        header = tarfile.TarInfo(str(self._prefix / path))
+        header.type, header.mode, header.size, header.mtime = kind, mode, size, self._now_s
+        self._parts.append(header.tobuf(tarfile.PAX_FORMAT, "utf-8"))
+
+    async def chunks(self) -> AsyncIterator[bytes]:
+        """Yield the archive, or raise `Refusal` if the node has lost a file since it was added."""
+        chunks = self._chunks()
+        while chunk := await asyncio.to_thread(next, chunks, b""):
+            yield chunk
+
+    def _chunks(self) -> Iterator[bytes]:
+        pending = bytearray()
+        for part in self._parts:
+            for piece in (part,) if isinstance(part, bytes) else _pieces(part):
+                pending += piece
+                if len(pending) >= CHUNK_BYTES:
+                    yield bytes(pending)
+                    pending.clear()
+        yield bytes(pending) + _END
+
+
+def _pieces(part: FilePart) -> Iterator[bytes]:
+    for start in range(0, part.size, CHUNK_BYTES):
+        size = min(CHUNK_BYTES, part.size - start)
+        try:
+            with part.path.open("rb") as file:
+                file.seek(part.offset + start)
+                piece = file.read(size)
+        except OSError as error:
+            raise Refusal(
+                f"its code or an upstream file cannot be read: {error.strerror}"
+            ) from None
+        if len(piece) < size:
+            raise Refusal("its code or an upstream file is incomplete on this node")
+        yield piece

@@ -1,0 +1,208 @@
+"""The code, upstream files and results of a command that runs in an image.
+
+The leader copies them through its connection to the server, so the work gets no credential.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import msgspec
+from msgspec import structs
+
+from engine.core.clock import SECOND_US, Clock
+from engine.core.errors import ChronosError, NotReady
+from engine.dispatch.commands.launch import Refused
+from engine.dispatch.commands.order import UpstreamFile, order_of
+from engine.dispatch.commands.output_file import with_output_file
+from engine.dispatch.commands.stdout import StdoutBuffer
+from engine.dispatch.commands.workspace import check_upstream, with_absent_upstream
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.protocols.command import ClusterFiles
+from engine.dispatch.remote import start_script as layout
+from engine.dispatch.remote.download import store_results
+from engine.dispatch.remote.upload import FilePart, Upload
+from engine.dispatch.replies import Refusal, Reply
+from engine.dispatch.secrets.redactor import redact
+from engine.files.code_archive import LOCK, open_archive
+from engine.model.runs.report import NO_REPORT, AttemptReport
+from engine.model.runs.stack import Stack
+from engine.model.targets.shell_command import Line
+
+PROBLEM_CHARS_MAX: Final = 500
+
+
+class Results(msgspec.Struct, frozen=True, kw_only=True):
+    """What a command has left. `problem` says why it could not be started, if it could not."""
+
+    report: AttemptReport = NO_REPORT
+    stack: Stack | None = None
+    step_output: str = ""
+    problem: str = ""
+
+
+class RemoteWorkspace:
+    """The folders of one attempt in a container.
+
+    Attributes:
+        results: None until they have been fetched.
+        error: why the results could not be fetched.
+    """
+
+    def __init__(self, request: Request, files: ClusterFiles | None, clock: Clock):
+        if files is None:
+            raise Refusal("this node does not store code and files", is_final=True)
+        self._request, self._files, self._clock = request, files, clock
+        self._order = order_of(request)
+        self._upstream: tuple[UpstreamFile, ...] | None = None
+        self.results: Results | None = None
+        self.error = ""
+
+    # ---- before the command ----------------------------------------------------------------------
+
+    async def upload(self, prefix: str) -> Upload:
+        """Return the archive of the workspace, whose names begin with `prefix`.
+
+        Raises:
+            Refusal: the code or an upstream file is not available.
+            ConnectionError: they may be available later.
+        """
+        upload = Upload(prefix, self._clock.now_us() // SECOND_US)
+        try:
+            upstream = await self._upstream_parts()
+            code = await self._files.code_archive(self._order) if self._order.code else None
+            await asyncio.to_thread(self._fill, upload, code, upstream)
+        except Refused as refusal:
+            raise Refusal(str(refusal), is_final=True) from None
+        except NotReady as error:  # a new leader may still be catching up
+            raise ConnectionError(f"its code or upstream files are not at hand: {error}") from None
+        except (ChronosError, OSError) as error:
+            raise Refusal(f"the command could not be started: {error}") from None
+        return upload
+
+    async def _find_upstream(self) -> tuple[UpstreamFile, ...]:
+        if self._upstream is None and self._request.job.spec.reads_upstream_files:
+            self._upstream = await self._files.upstream_of(self._request)
+        return self._upstream or ()
+
+    async def _upstream_parts(self) -> dict[str, FilePart]:
+        files, parts = [file for file in await self._find_upstream() if not file.is_absent], {}
+        check_upstream(files)
+        for file in files:
+            try:
+                parts[file.path] = FilePart(await self._files.upstream_path(file), file.size_bytes)
+            except ChronosError as error:
+                raise ChronosError(f"the upstream file {file.path} is missing: {error}") from error
+        return parts
+
+    def _fill(self, upload: Upload, code: Path | None, upstream: dict[str, FilePart]) -> None:
+        for folder in (layout.UPSTREAM, layout.SCRATCH, f"{layout.RESULTS}/{layout.FILES}"):
+            upload.add_folder(folder)
+        upload.add_file(f"{layout.RESULTS}/{layout.OUTPUT}", b"")
+        for path, part in upstream.items():
+            upload.add_file(f"{layout.UPSTREAM}/{path}", part)
+        if lock := _add_code(upload, code) if code else b"":
+            _add_sdk(upload, self._files.sdk)
+        options = dict(self._request.options or ())
+        command = Line.model_construct(
+            **{name: value for name, value in options.items() if name in Line.model_fields}
+        )
+        script = layout.start_script(
+            command,
+            has_code=bool(code),
+            lock=lock,
+            has_upstream=self._upstream is not None,
+            captures_output=self._order.captures_output,
+            stores_log=self._order.stores_log,
+        )
+        upload.add_file(layout.COMMAND, layout.command_file(command, has_code=bool(code)).encode())
+        upload.add_file(layout.START, script.encode())
+
+    # ---- after the command -----------------------------------------------------------------------
+
+    async def store(self, archive: AsyncGenerator[bytes, None], secrets: Sequence[str]) -> None:
+        """Store the archive of the results on the nodes, and set `results`."""
+        save = partial(self._files.save, self._order)
+        stored, texts = await store_results(archive, secrets, save)
+        report = with_output_file(NO_REPORT, texts.get(layout.OUTPUT, b""), tuple(secrets))
+        with suppress(ChronosError):  # a new leader looks them up only for these warnings
+            report = with_absent_upstream(report, await self._find_upstream())
+        visible = self._request.sensitive  # unlike secrets, these stay in a step's output
+        stdout = StdoutBuffer(secret for secret in secrets if secret not in visible)
+        stdout.add(texts.get(layout.STDOUT, b""))
+        problem = redact(texts.get(layout.PROBLEM, b"").decode(errors="replace"), secrets)
+        self.results = Results(
+            report=await self._publish(report.with_files(stored.files)),
+            stack=stored.stack,
+            step_output=stdout.step_output() if self._order.captures_output else "",
+            problem=" ".join(problem.split())[:PROBLEM_CHARS_MAX],
+        )
+
+    async def _publish(self, report: AttemptReport) -> AttemptReport:
+        return await self._files.publish(self._order.namespace, report) if report.files else report
+
+    async def receipt(self, work_name: str) -> str:
+        """Return the results in a form that the server can hold, but neither read nor forge."""
+        try:
+            return await self._files.seal(msgspec.json.encode(self.results).decode(), work_name)
+        except ChronosError as error:
+            raise ConnectionError(str(error)) from None
+
+    async def restore(self, receipt: str, work_name: str) -> None:
+        """Set `results` to those that an earlier leader has stored."""
+        try:
+            text = await self._files.unseal(receipt, work_name)
+        except (ChronosError, ValueError):
+            raise Refusal("the pod has ended without a valid record of them") from None
+        results = msgspec.json.decode(text, type=Results)
+        report = await self._publish(results.report)
+        if any(
+            now.digest != then.digest
+            for now, then in zip(report.files, results.report.files, strict=True)
+        ):
+            raise Refusal("an earlier leader fetched them, but no node has them any more")
+        self.results = structs.replace(results, report=report)
+
+    def checked(self, reply: Reply) -> Reply:
+        """Return the reply of a command that has succeeded, or raise `Refusal` without results."""
+        if self.results is None:
+            reason = f"the command succeeded, but its files could not be fetched: {self.error}"
+            reply = reply._replace(status_code=layout.OWN_FAILURE)
+            # A retry would repeat work that is known to be done.
+            raise Refusal(reason, reply, is_doubtful=True, is_final=True)
+        self.check_started(reply)
+        return reply._replace(output=self.results.step_output)
+
+    def check_started(self, reply: Reply) -> None:
+        """Raise `Refusal` if the container has ended before it ran the command."""
+        if self.results and self.results.problem:
+            raise Refusal(self.results.problem, reply, is_doubtful=True)
+
+    def added_to(self, report: AttemptReport) -> AttemptReport:
+        """Return the report of the work itself, with the command's values and files."""
+        if self.results is None:
+            lost = [f"its files could not be fetched: {self.error}"] if self.error else []
+            return report.with_warnings(*lost)
+        merged = structs.replace(self.results.report, peak_memory_bytes=report.peak_memory_bytes)
+        return merged.with_warnings(*report.warnings)
+
+
+def _add_code(upload: Upload, path: Path) -> bytes:
+    """Add the code, and return its lock, or nothing if it has no Python."""
+    upload.add_folder(layout.CODE)
+    with open_archive(path) as archive:
+        for name, size, is_executable, offset in archive.members.values():
+            part = FilePart(path, size, offset)
+            upload.add_file(f"{layout.CODE}/{name}", part, is_executable=is_executable)
+        return archive.read(LOCK) if LOCK in archive.members else b""
+
+
+def _add_sdk(upload: Upload, sdk: Path) -> None:
+    for path in sorted(sdk.glob("*.py")):
+        upload.add_file(f"{layout.TOOLS}/{sdk.name}/{path.name}", path.read_bytes())
+    upload.add_file(f"{layout.TOOLS}/sitecustomize.py", (sdk / "startup_hook.py").read_bytes())
