@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 from typing import Any
 
 import httpx
@@ -12,6 +13,9 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.kubernetes.api import lines_of
 from engine.dispatch.protocols.kubernetes.job import EMPTY, inherited_fields, job_manifest
 from engine.dispatch.protocols.kubernetes.pods import pod_of
+from engine.dispatch.protocols.kubernetes.run import KubernetesRun
+from engine.logs.store import LogId
+from engine.logs.writer import LogWriter
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.targets import options_of
 from engine.model.targets.kubernetes import Kubernetes, template_in
@@ -20,10 +24,7 @@ from tests.kit.jobs import known, spec
 POD = {"spec": {"containers": [{"name": "it", "image": "etl:2"}]}}
 
 
-def build_manifest(
-    template: dict[str, Any] = EMPTY, compatibility=None, **options: Any
-) -> dict[str, Any]:
-    """Return the Job manifest for a run."""
+def request_for(compatibility=None, **options: Any) -> Request:
     options = {"connection": "cluster", **options}
     dispatch = {"type": "kubernetes", "kubernetes": options}
     fields = {"dispatch": dispatch, "timeout": "90s", "compatibility": compatibility}
@@ -37,9 +38,16 @@ def build_manifest(
         status=Status.RUNNING,
     )
     assert job.spec.target is not None
-    read = options_of(job.spec.target)
-    assert isinstance(read, Kubernetes)
-    return job_manifest(template, read, Request(execution=run, job=job), "chronos-exe-1-1")
+    return Request(execution=run, job=job, options=options_of(job.spec.target))
+
+
+def build_manifest(
+    template: dict[str, Any] = EMPTY, compatibility=None, **options: Any
+) -> dict[str, Any]:
+    """Return the Job manifest for a run."""
+    request = request_for(compatibility, **options)
+    assert isinstance(request.options, Kubernetes)
+    return job_manifest(template, request.options, request, "chronos-exe-1-1")
 
 
 def first(job: dict[str, Any]) -> dict[str, Any]:
@@ -181,3 +189,24 @@ def test_a_termination_message_holds_values_or_an_error(message, values, error):
     metadata = {"name": "a", "creationTimestamp": ""}
     pod = pod_of({"metadata": metadata, **POD, "status": status}, "it")
     assert (pod.values, pod.error) == (values, error)
+
+
+def test_a_pod_that_is_newer_than_a_list_is_not_taken_for_deleted() -> None:
+    """The order of a watch and a list cannot be forced on a real server."""
+    job = {"metadata": {"uid": "job"}, "spec": {"template": POD}}
+    metadata = {"name": "a", "uid": "pod", "creationTimestamp": ""}
+    new_pod = {"metadata": metadata | {"labels": {"controller-uid": "job"}}, **POD}
+
+    async def has_active_pods() -> bool:
+        async def list_pods(path: str, **query: str) -> dict[str, Any]:
+            run._on_pod(new_pod, False)
+            return {"items": []}
+
+        cluster = SimpleNamespace(api=SimpleNamespace(get=list_pods), informer=lambda path: None)
+        log = LogWriter(None, LogId("exe_1", 1))
+        run = KubernetesRun(cluster, request_for(image="etl:2"), lambda: True, log)
+        run._job = job
+        await run._read_pods()
+        return run._has_active_pods
+
+    assert asyncio.run(has_active_pods())

@@ -200,13 +200,14 @@ class KubernetesRun(RemoteWork):
 
     async def _read_pods(self) -> None:
         query, was_changed = {"labelSelector": f"controller-uid={self._uid}"}, self.changed.is_set()
+        known = set(self._pods)  # the watch may report a pod that is newer than the list
         try:
             pods = (await self._api.get(f"{self._core}/pods", **query))["items"]
         except Refusal as refusal:  # RBAC forbids reading pods, so only the Job is visible
             pods, self._pods_error = [], str(refusal)
         for pod in pods:
             self._on_pod(pod, False)
-        for uid in self._pods.keys() - {pod["metadata"]["uid"] for pod in pods}:
+        for uid in known - {pod["metadata"]["uid"] for pod in pods}:
             self._pods[uid] = self._pods[uid].deleted()
         if not was_changed:  # a check must not cause the next one
             self.changed.clear()

@@ -45,8 +45,9 @@ class WorkspaceRun(KubernetesRun):
         self.workspace = workspace
         self._is_supplied = False
         self._halted_s: float | None = None
+        # A watch and a direct read can overtake each other, so these two only grow.
+        self._started: set[str] = set()
         self._exits: dict[str, int] = {}
-        """The exit status of each container that has ended. A watch can be behind a direct read."""
 
     async def start(self) -> None:
         await self.workspace.upload("")  # no Job is created if an upstream file is missing
@@ -70,11 +71,12 @@ class WorkspaceRun(KubernetesRun):
     def _on_pod(self, resource: Json, is_deleted: bool) -> None:
         super()._on_pod(resource, is_deleted)
         if self._pod:
+            self._started |= self._pod.running
             self._exits |= self._pod.exits
 
     def _is_running(self, container: str) -> bool:
         pod = self._pod
-        return bool(pod and pod.is_active and container in pod.running - self._exits.keys())
+        return bool(pod and pod.is_active and container in self._started - self._exits.keys())
 
     async def has_ended(self, *, is_cached: bool) -> bool:
         """Return whether the command has ended. Its Job goes on until the files are fetched."""
