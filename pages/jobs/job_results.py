@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from datetime import date
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -33,7 +33,8 @@ RESULT_PARAM: Final = "result"
 def job_results(console: Console, shown: ShownJob) -> None:
     """Show the files of the latest successful day, or of the chosen one, if the job has any."""
     protocol = protocol_of(shown.job)
-    runs_in_image = protocol in ENGINES and "run" in shown.job["dispatch"][protocol]
+    dispatch: Any = shown.job.get("dispatch")
+    runs_in_image = protocol in ENGINES and "run" in dispatch[protocol]
     if not (runs_in_image or protocol in ("command", "workflow")):
         return
     try:
