@@ -110,6 +110,15 @@ def job_in(engine, name, command, image=IMAGE, **fields):
     )
 
 
+def wait_for_start(node, run):
+    def has_started():
+        state = node.request("GET", f"/api/v1/executions/{run}")
+        assert state["status"] in ("pending", "running"), state["error"]
+        return "started" in node.request("GET", f"/api/v1/executions/{run}/output")["text"]
+
+    wait_for(has_started, what="the command starts")
+
+
 def test_the_tutorial_gives_equal_files_on_a_worker_and_in_images(nodes, project, tmp_path):
     page = (ROOT / "docs/getting-started/pipeline-tutorial.md").read_text()
     sources = dict(re.findall(r"```python\n# (\w+\.py)\n(.*?)```", page, re.DOTALL))
@@ -225,7 +234,7 @@ def test_a_cancellation_ends_all_containers(project, engine, podman):
     project.apply(job_in(engine, "cancel", "echo started; sleep 600"))
     request = project.node.request
     run = request("POST", f"/api/v1/jobs/default/cancel-{engine}/trigger")["id"]
-    wait_for(lambda: "started" in request("GET", f"/api/v1/executions/{run}/output")["text"])
+    wait_for_start(project.node, run)
     request("POST", f"/api/v1/executions/{run}/cancel")
     assert ended(project.node, run)["status"] == "cancelled"
     assert "running" not in {container["State"] for container in podman.containers()}
@@ -292,8 +301,7 @@ def test_the_next_leader_fetches_the_files_of_work_that_ran_once(
             leader.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"] for name in names
         ]
         for run in runs:
-            path = f"/api/v1/executions/{run}/output"
-            wait_for(lambda path=path: "started" in leader.request("GET", path)["text"])
+            wait_for_start(leader, run)
         # Without its controller, the last Job cannot end, so its leader dies after it has stored
         # the files and released the pod, but before it has recorded the result.
         kubernetes.manager.stop()
