@@ -2594,6 +2594,10 @@ class Container(TypedDict):
     """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     image: str
     """The container image, such as ghcr.io/acme/report:3 or alpine."""
+    run: NotRequired[str]
+    """A shell command that replaces the image's own. As on a worker, it gets the job's code,
+    its packages and the upstream files, and its files are stored with the run.
+    """
     command: NotRequired[str | list[str]]
     """The program and its arguments, as a line or a list. Defaults to the image's command. No
     shell is involved; to use one, write sh -c '...'.
@@ -2646,6 +2650,7 @@ class ContainerPatch(TypedDict):
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
     image: NotRequired[str | None]
+    run: NotRequired[str | None]
     command: NotRequired[str | list[str] | None]
     entrypoint: NotRequired[str | list[str] | None]
     env: NotRequired[dict[str, str | None] | None]
@@ -3397,6 +3402,12 @@ class EditedJob(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -4954,6 +4965,12 @@ class Job(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -5168,6 +5185,12 @@ class JobDocument(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -5296,6 +5319,9 @@ class JobDocumentPatch(TypedDict):
     schedule_seed: NotRequired[str | None]
     command: NotRequired[str | dict[str, Any] | None]
     host: NotRequired[str | None]
+    image: NotRequired[str | None]
+    container: NotRequired[str | dict[str, Any] | None]
+    kubernetes: NotRequired[str | dict[str, Any] | None]
     url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
@@ -5411,6 +5437,12 @@ class JobOptions(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
@@ -5875,6 +5907,10 @@ class Kubernetes(TypedDict):
     """The container image, such as registry.example.com/etl:2. This and the following fields
     describe one container. With a manifest or a CronJob, they override its first container.
     """
+    run: NotRequired[str]
+    """A shell command that replaces the image's own. As on a worker, it gets the job's code,
+    its packages and the upstream files, and its files are stored with the run.
+    """
     command: NotRequired[list[str]]
     """The command that replaces the image's entry point."""
     args: NotRequired[list[str]]
@@ -5908,6 +5944,7 @@ class KubernetesPatch(TypedDict):
     url: NotRequired[str | None]
     namespace: NotRequired[str | None]
     image: NotRequired[str | None]
+    run: NotRequired[str | None]
     command: NotRequired[list[str] | None]
     args: NotRequired[list[str] | None]
     env: NotRequired[dict[str, str | None] | None]
@@ -6076,6 +6113,12 @@ class ListedJob(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -13069,6 +13112,12 @@ class Workflow(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -13265,6 +13314,12 @@ class WorkflowDocument(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -13411,6 +13466,9 @@ class WorkflowDocumentPatch(TypedDict):
     schedule_seed: NotRequired[str | None]
     command: NotRequired[str | dict[str, Any] | None]
     host: NotRequired[str | None]
+    image: NotRequired[str | None]
+    container: NotRequired[str | dict[str, Any] | None]
+    kubernetes: NotRequired[str | dict[str, Any] | None]
     url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
