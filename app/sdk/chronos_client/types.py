@@ -2595,6 +2595,10 @@ class Container(TypedDict):
     """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     image: str
     """The container image, such as ghcr.io/acme/report:3 or alpine."""
+    run: NotRequired[str]
+    """A shell command that replaces the image's own. As on a worker, it gets the job's code,
+    its packages and the upstream files, and its files are stored with the run.
+    """
     command: NotRequired[str | list[str]]
     """The program and its arguments, as a line or a list. Defaults to the image's command. No
     shell is involved; to use one, write sh -c '...'.
@@ -2647,6 +2651,7 @@ class ContainerPatch(TypedDict):
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
     image: NotRequired[str | None]
+    run: NotRequired[str | None]
     command: NotRequired[str | list[str] | None]
     entrypoint: NotRequired[str | list[str] | None]
     env: NotRequired[dict[str, str | None] | None]
@@ -3398,6 +3403,12 @@ class EditedJob(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -4962,6 +4973,12 @@ class Job(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -5183,6 +5200,12 @@ class JobDocument(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -5318,6 +5341,9 @@ class JobDocumentPatch(TypedDict):
     schedule_seed: NotRequired[str | None]
     command: NotRequired[str | dict[str, Any] | None]
     host: NotRequired[str | None]
+    image: NotRequired[str | None]
+    container: NotRequired[str | dict[str, Any] | None]
+    kubernetes: NotRequired[str | dict[str, Any] | None]
     url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
@@ -5435,6 +5461,12 @@ class JobOptions(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
@@ -5925,6 +5957,10 @@ class Kubernetes(TypedDict):
     """The container image, such as registry.example.com/etl:2. This and the following fields
     describe one container. With a manifest or a CronJob, they override its first container.
     """
+    run: NotRequired[str]
+    """A shell command that replaces the image's own. As on a worker, it gets the job's code,
+    its packages and the upstream files, and its files are stored with the run.
+    """
     command: NotRequired[list[str]]
     """The command that replaces the image's entry point."""
     args: NotRequired[list[str]]
@@ -5958,6 +5994,7 @@ class KubernetesPatch(TypedDict):
     url: NotRequired[str | None]
     namespace: NotRequired[str | None]
     image: NotRequired[str | None]
+    run: NotRequired[str | None]
     command: NotRequired[list[str] | None]
     args: NotRequired[list[str] | None]
     env: NotRequired[dict[str, str | None] | None]
@@ -6126,6 +6163,12 @@ class ListedJob(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -13158,6 +13201,12 @@ class Workflow(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -13361,6 +13410,12 @@ class WorkflowDocument(TypedDict):
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
+    image: NotRequired[str]
+    """With `command`, the container image in which it runs, with its code and files."""
+    container: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Docker or Podman engine, or `dispatch.container`."""
+    kubernetes: NotRequired[str | dict[str, Any]]
+    """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
@@ -13514,6 +13569,9 @@ class WorkflowDocumentPatch(TypedDict):
     schedule_seed: NotRequired[str | None]
     command: NotRequired[str | dict[str, Any] | None]
     host: NotRequired[str | None]
+    image: NotRequired[str | None]
+    container: NotRequired[str | dict[str, Any] | None]
+    kubernetes: NotRequired[str | dict[str, Any] | None]
     url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
