@@ -118,7 +118,7 @@ class AttemptMonitor:
             for attempt, lease in self._leases.current().items():
                 run = _running_execution(self._store, attempt)
                 if run is None or run.stop_reason:
-                    lease.revoke("terminated because its attempt was stopped")
+                    lease.revoke("terminated because its attempt was stopped", is_cancelled=True)
                 elif epoch and run.epoch == epoch:
                     lease.renew(now)
             if self._leased:

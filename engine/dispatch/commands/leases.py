@@ -10,6 +10,7 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId
+from engine.dispatch.commands.shim import CANCELLED_LEASE
 from engine.state.node_leases import NODE_LEASE_US
 
 LEASE_S: Final = NODE_LEASE_US / SECOND_US
@@ -23,19 +24,21 @@ class CommandLease:
         self._expires = expires
         self._until = time.monotonic() + LEASE_S
         self.revoked_for = ""
+        self._is_cancelled = False
 
     def end(self) -> float:
         """Return the `time.monotonic()` value at which the command will be terminated."""
         if self.revoked_for:
-            return 0.0
+            return CANCELLED_LEASE if self._is_cancelled else 0.0
         return self._until if self._expires() else math.inf
 
     def renew(self, confirmed_at: float) -> None:
         """Extend the lease, counting from a value of `time.monotonic()`."""
         self._until = max(self._until, confirmed_at + LEASE_S)
 
-    def revoke(self, reason: str) -> None:
-        """Revoke the lease, which terminates the command."""
+    def revoke(self, reason: str, *, is_cancelled: bool = False) -> None:
+        """Revoke the lease, which terminates the command. Unless cancelled, its run goes on."""
+        self._is_cancelled |= is_cancelled
         self.revoked_for = self.revoked_for or reason
 
 

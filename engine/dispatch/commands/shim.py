@@ -45,6 +45,11 @@ Scripts rarely use these numbers for their own files, and the shim's descriptors
 """
 TERMINATE = b"-1\n"
 """Message to stop the command. Another number is the lease's `time.monotonic()` expiry."""
+CANCELLED_LEASE = -2.0
+"""The expiry of a lease that was revoked because its run was cancelled."""
+INTERRUPTED_SUFFIX = ".interrupted"
+"""Added to the path of `CHRONOS_OUTPUT`, it names a file that exists while a command is terminated
+although its run goes on. A command that follows work elsewhere then leaves that work running."""
 RECORDED = b"recorded\n"
 """Message that the worker has the result on its disk, so that no successor needs it."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
@@ -74,6 +79,7 @@ class Shim:
         self._cpu_s = 0.0
         self._memory_bytes = 0
         self._kill_at = 0.0
+        self._is_cancelled = False
         self._is_subreaper = become_subreaper()
         self._wakeup, wakeup = os.pipe()
         os.set_blocking(wakeup, False)
@@ -183,7 +189,8 @@ class Shim:
             if self._status >= 0:  # as with cron, its background processes keep running
                 return {"status": self._status}
             reason = ""  # it was killed, so any remaining children are unintended
-        has_survivors = not self._terminate()
+        is_interrupted = reason not in ("", TIMEOUT) and not self._is_cancelled
+        has_survivors = not (self._interrupt() if is_interrupted else self._terminate())
         return {"status": self._status, "reason": reason, "has_survivors": has_survivors}
 
     def _start(self) -> None:
@@ -207,9 +214,11 @@ class Shim:
                 return self._lose_owner()
             *lines, self._received = (self._received + data).split(b"\n")
             if TERMINATE.strip() in lines:
+                self._is_cancelled = True
                 return STOPPED
             if lines:
                 self._lease_until = float(lines[-1])
+                self._is_cancelled = self._lease_until == CANCELLED_LEASE
         if not self._is_owner_alive():  # a fork of it may still hold the socket open
             return self._lose_owner()
         return EXPIRED if time.monotonic() >= self._lease_until else ""
@@ -266,6 +275,20 @@ class Shim:
             self._memory_bytes = max(self._memory_bytes, usage.ru_maxrss * _RSS_UNIT)
             if pid == self._pid and self._status is None:
                 self._status = os.waitstatus_to_exitcode(status)
+
+    def _interrupt(self) -> bool:
+        """Do what `_terminate` does, and let the command see that its run goes on without it."""
+        if not self._spec["output_file"]:
+            return self._terminate()
+        marker = self._spec["output_file"] + INTERRUPTED_SUFFIX
+        try:
+            os.close(os.open(marker, os.O_CREAT | os.O_EXCL, 0o600))
+        except OSError:  # such as on a full disk, which must not keep the command running
+            return self._terminate()
+        has_ended = self._terminate()
+        if os.path.isfile(marker):  # unless the command has removed it
+            os.unlink(marker)
+        return has_ended
 
     def _terminate(self) -> bool:
         """Send SIGTERM and then SIGKILL, and return whether every process has ended."""

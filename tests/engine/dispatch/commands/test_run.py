@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import os
 import pwd
 import shlex
@@ -16,6 +17,7 @@ from msgspec import structs
 
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.commands.runner import CommandRunner
+from engine.dispatch.commands.shim import CANCELLED_LEASE
 from tests.kit.commands import ALL, WatchedLog, order, run, run_line, run_sandboxed
 from tests.kit.programs import require_program, require_root
 
@@ -239,6 +241,29 @@ async def test_a_command_is_terminated_when_its_lease_expires(tmp_path: Path) ->
     result = await run(order(f"echo $$ > {file}; exec sleep 60"), ALL, WatchedLog(), lease)
     assert (result.is_lost, result.timed_out) == (True, False)
     assert not _is_running(file)
+
+
+@pytest.mark.parametrize(
+    ("lease_end", "timeout_s", "output"),
+    [(0.0, 30, "interrupted"), (CANCELLED_LEASE, 30, ""), (math.inf, 1, "")],
+    ids=["lost", "cancelled", "timeout"],
+)
+async def test_a_terminated_command_can_see_whether_its_run_goes_on(
+    tmp_path: Path, lease_end: float, timeout_s: int, output: str
+) -> None:
+    marker = tmp_path / "marker"
+    line = (
+        "file=$CHRONOS_OUTPUT.interrupted;"
+        """trap '[ -e "$file" ] && printf interrupted; exit' TERM;"""
+        f'echo "$file" > {marker}; sleep 60 & wait'
+    )
+
+    def lease() -> float:
+        return lease_end if marker.exists() else math.inf
+
+    result = await run(order(line, timeout_s), ALL, WatchedLog(), lease)
+    assert result.output == output
+    assert not os.path.exists(marker.read_text().strip())  # noqa: ASYNC240  # a local file
 
 
 async def test_a_command_ends_when_its_shim_is_killed(tmp_path: Path) -> None:
