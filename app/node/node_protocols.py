@@ -14,7 +14,7 @@ from engine.dispatch.http.preconnect import EgressOf
 from engine.dispatch.protocols.command import ClusterFiles, CommandDispatcher
 from engine.dispatch.protocols.http import HttpDispatcher
 
-PRELOADED_PROTOCOLS: Final = ("aws", "cloudrun", "container", "kubernetes", "lambda")
+PRELOADED_PROTOCOLS: Final = ("aws", "cloudrun", "container", "http_job", "kubernetes", "lambda")
 """Protocols that every node imports once a job uses them. They need no library but httpx."""
 
 
@@ -48,5 +48,6 @@ def node_dispatcher_factories(
         "aws": dispatcher_with_options("aws", settings=http),
         "cloudrun": dispatcher_with_options("cloudrun", settings=http),
         "http": partial(HttpDispatcher, settings=http, egress_of=egress_of),
+        "http_job": dispatcher_with_options("http_job", settings=http),
         "lambda": dispatcher_with_options("lambda", settings=http),
     }

@@ -44,9 +44,14 @@ class Api:
         return not self._client.is_closed
 
     async def call(
-        self, method: str, url: str, headers: Mapping[str, str], body: bytes = b""
+        self,
+        method: str,
+        url: str,
+        headers: Mapping[str, str],
+        body: bytes = b"",
+        bytes_max: int = RESPONSE.maximum,
     ) -> StoreResponse:
-        """Send a request and read the response to its end. A very long body is truncated.
+        """Send a request and read the response to its end. A body is cut beyond `bytes_max`.
 
         Raises:
             httpx.HTTPError: no response was received.
@@ -55,7 +60,7 @@ class Api:
         stream = self._client.stream(method, url, headers=dict(headers), content=body)
         async with stream as response:
             async for part in response.aiter_bytes():
-                if len(content) <= RESPONSE.maximum:
+                if len(content) <= bytes_max:
                     content += part
         return StoreResponse(response.status_code, bytes(content), response.headers)
 

@@ -30,6 +30,7 @@ from engine.model.jobs.coverage import dates_of_run
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.model.targets import Options
+from engine.model.targets.http_job import has_remote_work
 
 STEP_RESPONSE_MAX: Final = 64 * 1024
 """How much of a workflow step's response is stored for users to read."""
@@ -98,7 +99,7 @@ class Request(Record, frozen=True, kw_only=True):
     def is_tracking(self) -> bool:
         """Whether the attempt only tracks or stops work that may already exist."""
         spec = self.job.spec
-        return self.execution.lease is not None and (spec.has_remote_work or spec.has_session_work)
+        return self.execution.lease is not None and (has_remote_work(spec) or spec.has_session_work)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

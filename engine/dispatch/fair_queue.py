@@ -241,6 +241,11 @@ class FairQueue:
     def __contains__(self, execution_id: ExecutionId) -> bool:
         return execution_id in self._live
 
+    def request_of(self, execution_id: ExecutionId) -> Request | None:
+        """Return a run's request if it is waiting."""
+        queued = self._live.get(execution_id)
+        return queued.request if queued else None
+
     def requests(self) -> list[Request]:
         """Return the requests that are waiting."""
         return [queued.request for queued in self._live.values()]

@@ -23,6 +23,7 @@ from engine.dispatch.result_buffer import ResultBuffer
 from engine.dispatch.running import RunningAttempts
 from engine.dispatch.secrets.substitution import SecretPending
 from engine.model.runs.execution import AttemptResult
+from engine.model.targets.http_job import HTTP_JOB, has_remote_work
 
 _condition_of = attrgetter("job.spec.success_condition")
 _metrics_of = attrgetter("job.spec.metrics")
@@ -112,16 +113,24 @@ class AttemptIntake:
         """Take over an attempt's remote work, or stop its work. This never starts any work."""
         execution = request.execution
         attempt = execution.id, execution.attempt
+        is_needless = bool(execution.stop_reason) and self._has_unsent_submission(execution.id)
         is_held = self.awaiting.pop(execution.id, None) is not None
         is_held |= self._running.release_if_held(request)
         if attempt in self._running.attempts:
             if execution.stop_reason:
                 self._running.stop_remote_work(request)
-        elif request.job.spec.has_remote_work:
+        elif has_remote_work(request.job.spec) and not is_needless:
             self._waiting.add(request, target, is_urgent=True)
         elif is_held or execution.id in self._waiting:  # otherwise it is reported or deferred
             self._waiting.drop(execution.id)
             self._on_results([self._reports.cancelled(request)])
+
+    def _has_unsent_submission(self, execution_id: ExecutionId) -> bool:
+        """Return whether a run has yet to submit its job. Looking for that job could start it."""
+        queued = self.awaiting.get(execution_id) or self._waiting.request_of(execution_id)
+        if queued is None or queued.job.spec.protocol != HTTP_JOB:
+            return False
+        return not (queued.is_tracking or queued.execution.was_lost)
 
     def await_secret(self, request: Request, awaited: SecretPending) -> None:
         """Hold an attempt until its secret arrives, then queue it for a slot again."""

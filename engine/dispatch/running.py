@@ -27,6 +27,7 @@ from engine.dispatch.result_buffer import AttemptKey, ResultBuffer
 from engine.dispatch.secrets.redactor import log_protocol_failure
 from engine.dispatch.timeout_text import within_timeout
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.targets.http_job import has_remote_work
 
 if TYPE_CHECKING:
     from engine.dispatch.remote.dispatcher import RemoteDispatcher
@@ -194,7 +195,7 @@ class RunningAttempts:
         """Stop following the remote work that the next leader can take over."""
         for attempt, taken in tuple(self.attempts.items()):
             request = taken.request
-            if request.job.spec.has_remote_work and self._remote_dispatcher(request).hand_over(
+            if has_remote_work(request.job.spec) and self._remote_dispatcher(request).hand_over(
                 request
             ):
                 self._fault_injector.abort(request)

@@ -18,6 +18,7 @@ from engine.core import limits
 from engine.model.credentials.references import REFERENCE, uses_level_4_syntax
 from engine.model.jobs.job import Concurrency, JobSpec, Target
 from engine.model.runs.inputs import run_values_read
+from engine.model.targets.http_job import HTTP_JOB
 from engine.timing.dialects import Dialect, has_wrapping_range
 from engine.timing.parse import MANUALLY, REBOOT, has_fixed_start, is_reboot
 from engine.timing.union import SEPARATOR
@@ -135,6 +136,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((6, "the field max_wait of a command"))
     if spec.target is not None and any(map(_has_crontab_options, spec.parts)):
         requirements.append((7, "the fields conditional and sendmail of a command"))
+    if spec.target is not None and any(part.protocol == HTTP_JOB for part in spec.parts):
+        requirements.append((7, f"the protocol {HTTP_JOB}"))
     if spec.target is not None and any(map(_has_driver_options, spec.parts)):
         requirements.append((5, "a database URL with a parameter other than sslmode"))
     if spec.report and (spec.report.channel or "/" in spec.report.kind):

@@ -14,6 +14,7 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease, Status
+from engine.model.targets.http_job import has_remote_work
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.state import State
 
@@ -24,7 +25,7 @@ RETRACKING_US: Final = 60 * SECOND_US
 def is_tracked(state: State, run: Execution) -> bool:
     """Return whether a running attempt has remote work that the current leader can reach."""
     spec = state.dispatched_version(run).spec
-    if not state.rules.tracks_remote_work or spec.target is None or not spec.has_remote_work:
+    if not state.rules.tracks_remote_work or spec.target is None or not has_remote_work(spec):
         return False
     has_server = spec.connection or spec.target.options.get("url")
     return bool(has_server) or run.node == state.leader  # otherwise it is on that node's engine
@@ -77,6 +78,6 @@ def may_still_run(ended: ExecutionEnded) -> bool:
     """Return whether a run has ended without its server confirming the end of its work."""
     if ended.status is not Status.UNKNOWN or (result := ended.result) is None:
         return False
-    is_watched = ended.job.spec.has_remote_work or bool(ended.execution.stop_reason)
+    is_watched = has_remote_work(ended.job.spec) or bool(ended.execution.stop_reason)
     is_lost = is_watched and result.outcome is AttemptOutcome.LOST
     return is_lost or bool(result.is_unconfirmed)

@@ -24,6 +24,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.targets.http_job import has_remote_work
 from engine.model.workflows.step_output import parse_output
 from tests.contract.targets import (
     LARGE,
@@ -40,7 +41,7 @@ from tests.kit.jobs import SECOND, known, spec
 RUNS = 100
 STEPS = {"schedule", "prepare", "auth", "request", "response", "complete", "error"}
 
-PURE_PYTHON = {"cloudrun", "command", "grpc", "http"}
+PURE_PYTHON = {"cloudrun", "command", "grpc", "http", "http_job"}
 """The protocols whose targets need no other program."""
 
 pytestmark = pytest.mark.parametrize(
@@ -239,7 +240,7 @@ def test_a_killed_server_receives_every_run_after_its_restart(
     target.kill()
     bench.send("exe_down", target.good())
     # Remote work that may have started is tracked until its server is back.
-    is_remote = spec("a", **target.good()).has_remote_work
+    is_remote = has_remote_work(spec("a", **target.good()))
     wait_for(lambda: "exe_down" in {result.execution_id for result in bench.results})
     wait_for(lambda: is_remote or len(bench.results) == count)
     target.revive()

@@ -20,7 +20,7 @@ from tests.kit.jobs import SECOND
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay
 
-REMOTE_WORK = {"cloudrun", "container", "kubernetes"}
+REMOTE_WORK = {"cloudrun", "container", "http_job", "kubernetes"}
 """The protocols whose work outlives a connection."""
 CALLS = set(target_names()) - REMOTE_WORK - {"command"}
 
@@ -150,6 +150,7 @@ class TestRemoteWork:
     def test_the_attempt_survives_and_the_work_runs_once(self, job, fault, monkeypatch):
         monkeypatch.setattr(reconciler, "UNREACHABLE_S", 60.0)
         monkeypatch.setattr("engine.dispatch.protocols.cloudrun.RESPONSE_TIMEOUT_S", 3.0)
+        monkeypatch.setattr("engine.dispatch.protocols.http_job.RESPONSE_TIMEOUT_S", 3.0)
         run = job.start(timeout="10m")
         wait_for(lambda: run in job.target.seen)
         job.relay.stall()

@@ -33,8 +33,8 @@ class ApiResponse(NamedTuple):
 class ScriptedApi(ThreadingHTTPServer):
     """A server that calls `respond` for each request."""
 
-    def __init__(self, respond: Callable[[ApiRequest], ApiResponse], scheme: str):
-        super().__init__(("127.0.0.1", 0), _Handler)
+    def __init__(self, respond: Callable[[ApiRequest], ApiResponse], scheme: str, port: int = 0):
+        super().__init__(("127.0.0.1", port), _Handler)
         self.respond = respond
         self.requests: list[ApiRequest] = []
         self.url = f"{scheme}://127.0.0.1:{self.server_port}"

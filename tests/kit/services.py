@@ -434,15 +434,6 @@ SERVICES: dict[str, Service] = {
         JSON,
         {"force": bool},
     ),
-    "data-pipeline/databricks-job-run": Service(
-        "POST",
-        r"dbc-a1b2345c-d6e7.cloud.databricks.com",
-        "/api/2.1/jobs/run-now",
-        200,
-        "authorization:Bearer",
-        JSON,
-        {"job_id": int, "job_parameters": {"environment": str}},
-    ),
     "data-pipeline/postgrest-function": Service(
         "POST",
         "db-api.example.org",

@@ -1,5 +1,48 @@
 category: data-pipeline
 name: databricks-job-run
+version: "2.0.0"
+title: Databricks job run
+description: >-
+  Runs a Databricks job with the parameter environment, and waits for its result. A timeout or a
+  cancellation also cancels it in Databricks.
+changes: >-
+  The run waits for the Databricks job, and fails if that fails. Set the timeout above the job's
+  duration. Give the access token again, as a stored secret.
+icon: hub
+tags: [databricks, spark, untested]
+documentation: https://docs.databricks.com/api/workspace/jobs/runnow
+variables:
+  workspace_url: {type: url, title: Workspace, required: true, example: "https://dbc-a1b2345c-d6e7.cloud.databricks.com"}
+  access_token: {type: secret, title: Access token, description: "A stored secret.", required: true, example: "${secret:databricks}"}
+  job_number: {type: integer, title: Job, required: true, example: 11223344, min: 1}
+  environment: {title: Value of the job parameter environment, default: production}
+  timeout: {type: duration, title: Timeout, description: "Includes the time in the queue and the start of the cluster.", default: 12h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 2 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: http_job
+    http_job:
+      url: "{{workspace_url}}"
+      token: "{{access_token}}"
+      submit: POST /api/2.2/jobs/run-now
+      body: {job_id: "{{job_number}}", idempotency_token: "{submission_id}", job_parameters: {environment: "{{environment}}"}}
+      id_field: run_id
+      status: GET /api/2.2/jobs/runs/get?run_id={remote_id}
+      state_field: status.state
+      ended: [TERMINATED]
+      result_field: status.termination_details.code
+      succeeded: [SUCCESS]
+      message_field: status.termination_details.message
+      cancel: POST /api/2.2/jobs/runs/cancel
+      cancel_body: {run_id: "{remote_id}"}
+---
+category: data-pipeline
+name: databricks-job-run
 version: "1.1.0"
 title: Databricks job run
 description: >-

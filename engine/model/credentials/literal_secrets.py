@@ -27,6 +27,7 @@ from engine.model.expressions.expression import EXPRESSION, strings_in, variable
 from engine.model.jobs.job import COMMAND_PROTOCOLS, Document, JobSpec, Target
 from engine.model.jobs.target_document import webhook_document
 from engine.model.runs.public_request import redacted_options
+from engine.model.targets.http_job import SUBMISSION_ID
 from engine.model.validation.texts import map_texts
 
 _PLACEHOLDER: Final = "${secret:value}"
@@ -195,6 +196,7 @@ def credential_options(target: Target) -> Document:
 def _with_placeholders(_field: str, text: str) -> str:
     """Replace each value that is supplied later, and the name that labels it, by a placeholder."""
     text = REFERENCE.sub(_PLACEHOLDER, EXPRESSION.sub(_PLACEHOLDER, text))
+    text = text.replace(SUBMISSION_ID, _PLACEHOLDER)  # often named like `idempotency_token`
     if _NAMED_VALUES.fullmatch(text):
         return _PLACEHOLDER
     return _UNQUOTED_JSON_VALUE.sub(f'"{_PLACEHOLDER}"', _USER_NAME.sub("", text))

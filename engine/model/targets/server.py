@@ -146,24 +146,7 @@ class Message(Server):
     @field_validator("headers")
     @classmethod
     def _hold_no_secrets(cls, headers: dict[str, str]) -> dict[str, str]:
-        for name, value in headers.items():
-            if not name or not name.isprintable() or not value.replace("\t", "").isprintable():
-                raise ValueError(
-                    f"the header {name[:60]!r} has a line break or another control character"
-                )
-            if is_sensitive(name) and value and not is_secret_reference(value):
-                raise ValueError(
-                    f"the header {name!r} holds a secret in plain text; {_SECRET_HINT}"
-                )
-            if len(name.encode()) > HEADER_NAME_BYTES_MAX:
-                raise ValueError(
-                    f"the header name {name[:60]!r} is longer than {HEADER_NAME_BYTES_MAX} bytes"
-                )
-        if headers_size(headers) > limits.MESSAGE_HEADERS_SIZE.maximum:
-            raise ValueError(
-                f"the headers are longer than {limits.MESSAGE_HEADERS_SIZE.maximum} bytes in total"
-            )
-        return headers
+        return checked_headers(headers)
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
         """Resolve secret references in the options, JSON-escaping those in a JSON body."""
@@ -171,6 +154,26 @@ class Message(Server):
             self.body, namespace, values, body_escaper(self.body, self.headers)
         )
         return super().filled(namespace, values).model_copy(update={"body": body})
+
+
+def checked_headers(headers: dict[str, str]) -> dict[str, str]:
+    """Return headers unchanged, or raise `ValueError` if one is invalid or holds a secret."""
+    for name, value in headers.items():
+        if not name or not name.isprintable() or not value.replace("\t", "").isprintable():
+            raise ValueError(
+                f"the header {name[:60]!r} has a line break or another control character"
+            )
+        if is_sensitive(name) and value and not is_secret_reference(value):
+            raise ValueError(f"the header {name!r} holds a secret in plain text; {_SECRET_HINT}")
+        if len(name.encode()) > HEADER_NAME_BYTES_MAX:
+            raise ValueError(
+                f"the header name {name[:60]!r} is longer than {HEADER_NAME_BYTES_MAX} bytes"
+            )
+    if headers_size(headers) > limits.MESSAGE_HEADERS_SIZE.maximum:
+        raise ValueError(
+            f"the headers are longer than {limits.MESSAGE_HEADERS_SIZE.maximum} bytes in total"
+        )
+    return headers
 
 
 def headers_size(headers: Mapping[str, str]) -> int:

@@ -27,6 +27,13 @@ OPTIONS = {
     "grpc": SERVER | {"method": "billing.Invoices/Close", "body": {"v": VALUE}},
     "heartbeat": {},
     "http": {"url": "http://127.0.0.1:9/{{v}}"},
+    "http_job": SERVER
+    | {
+        "submit": "POST /jobs/{submission_id}",
+        "body": {"v": VALUE},
+        "cancel": "DELETE /{remote_id}",
+    }
+    | {"status": "GET /{remote_id}", "state_field": "state", "ended": ["ok"], "succeeded": ["ok"]},
     "kafka": SERVER | {"topic": VALUE},
     "kubernetes": SERVER | {"image": VALUE},
     "lambda": SERVER | {"function": VALUE},
