@@ -33,7 +33,9 @@ SERVERS = {
     "postgres": r"postgres|pgbouncer|[-\[]sql[-\]]",
     "prometheus": "prometheus|alertmanager",
     "rabbitmq": "rabbitmq",
+    "ray": r"(?<![a-z])ray(?![a-z])",
     "redis": "redis",
+    "slurm": "slurm",
     "sshd": "ssh",
     "vault": "vault",
 }

@@ -68,7 +68,7 @@ def test_a_template_renders_a_valid_job_from_defaults_and_examples(template: Tem
     values = validate_template_values(template, sample_values(template))
     spec, _ = parse_job(job_from_template(template, values))
     assert spec.name == template.name
-    assert "{{" not in repr(spec).replace("${{ inputs.", "")
+    assert "{{" not in repr(spec).replace("${{ inputs.", "").replace("${{ run.", "")
     assert template.icon in ALL_MATERIAL_ICONS
     assert template.description
     assert template.documentation
@@ -109,6 +109,7 @@ def test_featured_templates_are_listed_first() -> None:
 
 def test_a_template_is_tested_with_its_real_program_or_marked_as_untested() -> None:
     modules = ("test_programs_integration.py", "backup_subjects.py")
+    modules += ("test_ray_integration.py", "test_slurm_integration.py")
     tests = "".join(Path(__file__).with_name(name).read_text() for name in modules)
     tested = {ref for ref in CATALOG if f'"{ref}"' in tests}
     assert tested == {ref for ref, shelf in CATALOG.items() if "untested" not in shelf.newest.tags}
