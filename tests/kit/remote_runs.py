@@ -31,8 +31,8 @@ class RemoteRun:
         self._nodes = nodes
         self.id = nodes.leader().request("POST", f"/api/v1/jobs/default/{job}/trigger")["id"]
 
-    def lines(self):
-        log = self._nodes.leader().request("GET", f"/api/v1/executions/{self.id}/logs")
+    def lines(self, node=None):
+        log = (node or self._nodes.leader()).request("GET", f"/api/v1/executions/{self.id}/logs")
         return [line["text"] for line in log["lines"]]
 
     def wait_for_line(self, text):

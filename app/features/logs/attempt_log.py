@@ -26,6 +26,7 @@ from engine.core.memory_budget import BUDGET, LOG_READER
 from engine.logs.reader import LogReader
 from engine.logs.store import LogId, cold_names
 from engine.model.resource import DEPOT
+from engine.model.targets.http_job import HttpJob
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -120,7 +121,7 @@ async def _find(
     attempt: AttemptDetail | None,
     is_running: bool,
 ) -> tuple[LogReader, LogState, str]:
-    is_command = bool(run["request"] and run["request"]["method"] == "RUN")
+    is_command = bool(run["request"] and run["request"]["method"] in ("RUN", HttpJob.METHOD))
     is_expected = bool(attempt and attempt.get("log_bytes"))
     # An attempt that was cut short may have a log, but reports no size.
     is_reported = bool(attempt and attempt["outcome"] in ("success", "failed"))

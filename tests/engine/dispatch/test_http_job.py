@@ -228,6 +228,16 @@ def test_a_retry_continues_with_a_job_whose_end_was_never_confirmed(site):
     assert len(site.api.jobs) == 1
 
 
+@only_databricks
+def test_a_retry_that_cannot_see_the_earlier_job_starts_no_other(site):
+    site.send()
+    site.job()
+    site.change_leader()
+    site.api.faults["run-now"] = [respond(403)]
+    site.resend(attempt=2, failures=1)
+    assert (site.result().error, len(site.api.jobs)) == ("HTTP 403", 1)
+
+
 def test_an_outage_of_the_status_is_waited_out(site):
     site.api.faults["GET"] = [respond(503)] * 4
     site.send()

@@ -63,9 +63,10 @@ def test_a_timeout_stops_the_job(start, ray):
     assert (run.last_attempt()["outcome"], ray.states(run.id)) == ("timeout", ["STOPPED"])
 
 
-def test_a_cancellation_stops_the_job(start, ray, tmp_path):
+def test_a_cancellation_stops_the_job(start, ray, nodes, tmp_path):
     run = start(waiting_command(tmp_path / "never"))
     run.wait_for_line("begun")
+    wait_for(lambda: "begun" in run.lines(nodes.followers()[0]), what="the log on a follower")
     run.cancel()
     assert (run.result()["status"], ray.states(run.id)) == ("cancelled", ["STOPPED"])
 

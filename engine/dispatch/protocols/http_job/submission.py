@@ -31,6 +31,7 @@ from engine.dispatch.remote.log import CUT_WARNING
 from engine.dispatch.remote.work import RemoteWork, Throttled, Vanished, remote_work_name
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.secrets.redactor import redact, secrets_of
+from engine.dispatch.secrets.resolver import AUTH_FAILURE_CODES
 from engine.logs.writer import LogWriter
 from engine.model.runs.report import TEXT_MARK
 from engine.model.targets.http_job import REMOTE_ID, SUBMISSION_ID, HttpJob
@@ -105,8 +106,10 @@ class Submission(RemoteWork):
         if self._options.id_field:
             try:
                 await self._submit(name)
-            except Refusal:  # the job was deleted; any other refusal recurs for this attempt's own
-                return False
+            except Refusal as refusal:
+                if refusal.reply.status_code in AUTH_FAILURE_CODES:  # its job may be running
+                    raise
+                return False  # its job was deleted, or the server rejects every submission
         if await self._has_status(self._id if self._options.id_field else name):
             is_running = not self._is_in_final_state
             has_succeeded = not is_running and self._result in self._options.succeeded
