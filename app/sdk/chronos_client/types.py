@@ -3183,7 +3183,7 @@ class DiscussionRequestPatch(TypedDict):
 Dispatch = TypedDict(
     "Dispatch",
     {
-        "type": "Literal['http', 'report', 'aws', 'lambda', 'cloudrun', 'command', 'container', 'grpc', 'heartbeat', 'kafka', 'kubernetes', 'mqtt', 'nats', 'notification', 'rabbitmq', 'redis', 'sql', 'ssh', 'workflow']",
+        "type": "Literal['http', 'report', 'aws', 'lambda', 'cloudrun', 'command', 'container', 'grpc', 'heartbeat', 'http_job', 'kafka', 'kubernetes', 'mqtt', 'nats', 'notification', 'rabbitmq', 'redis', 'sql', 'ssh', 'workflow']",
         "http": "NotRequired[Webhook | None]",
         "report": "NotRequired[ReportToWrite | None]",
         "aws": "NotRequired[Aws | None]",
@@ -3193,6 +3193,7 @@ Dispatch = TypedDict(
         "container": "NotRequired[Container | None]",
         "grpc": "NotRequired[Grpc | None]",
         "heartbeat": "NotRequired[Heartbeat | None]",
+        "http_job": "NotRequired[HttpJob | None]",
         "kafka": "NotRequired[Kafka | None]",
         "kubernetes": "NotRequired[Kubernetes | None]",
         "mqtt": "NotRequired[Mqtt | None]",
@@ -3213,7 +3214,7 @@ its options.
 DispatchPatch = TypedDict(
     "DispatchPatch",
     {
-        "type": "NotRequired[Literal['http', 'report', 'aws', 'lambda', 'cloudrun', 'command', 'container', 'grpc', 'heartbeat', 'kafka', 'kubernetes', 'mqtt', 'nats', 'notification', 'rabbitmq', 'redis', 'sql', 'ssh', 'workflow'] | None]",
+        "type": "NotRequired[Literal['http', 'report', 'aws', 'lambda', 'cloudrun', 'command', 'container', 'grpc', 'heartbeat', 'http_job', 'kafka', 'kubernetes', 'mqtt', 'nats', 'notification', 'rabbitmq', 'redis', 'sql', 'ssh', 'workflow'] | None]",
         "http": "NotRequired[WebhookPatch | None]",
         "report": "NotRequired[ReportToWritePatch | None]",
         "aws": "NotRequired[AwsPatch | None]",
@@ -3223,6 +3224,7 @@ DispatchPatch = TypedDict(
         "container": "NotRequired[ContainerPatch | None]",
         "grpc": "NotRequired[GrpcPatch | None]",
         "heartbeat": "NotRequired[HeartbeatPatch | None]",
+        "http_job": "NotRequired[HttpJobPatch | None]",
         "kafka": "NotRequired[KafkaPatch | None]",
         "kubernetes": "NotRequired[KubernetesPatch | None]",
         "mqtt": "NotRequired[MqttPatch | None]",
@@ -4676,6 +4678,71 @@ class HourFailures(TypedDict):
     hour: int
     runs: int
     failed: int
+
+
+class HttpJob(TypedDict):
+    """Options for submitting a job to an HTTP API, and for following it until it has ended."""
+
+    connection: NotRequired[str]
+    """The name of the connection that provides the server's address."""
+    url: NotRequired[str]
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
+    submit: str
+    """The method and path that start the remote job, such as POST /jobs."""
+    body: NotRequired[str]
+    """The body of that request. The body, the path or a header must pass {submission_id} as the
+    remote job's ID or as an idempotency key.
+    """
+    id_field: NotRequired[str]
+    """The field of the response that has the remote job's ID. If empty, the ID is the
+    submission ID.
+    """
+    status: str
+    """The method and path that return the remote job's state, such as GET /jobs/{remote_id}."""
+    state_field: str
+    """The field of the status response that has the state, such as status.state."""
+    ended: list[str]
+    """The states in which the remote job has ended. In any other, it is still running."""
+    result_field: NotRequired[str]
+    """The field of the status response that has the result, if that is not the state."""
+    succeeded: list[str]
+    """The results that mean success. Any other result is a failure."""
+    message_field: NotRequired[str]
+    """The field of the status response that explains a failure."""
+    log: NotRequired[str]
+    """The method and path that return the remote job's whole log so far."""
+    log_field: NotRequired[str]
+    """The field of that response that has the log. If empty, the response is the log."""
+    cancel: str
+    """The method and path that stop the remote job."""
+    cancel_body: NotRequired[str]
+    """The JSON body of that request. The value "{remote_id}" becomes a number if the ID is one."""
+    token: NotRequired[str]
+    """A bearer token, as ${secret:NAME}. It replaces the credentials of the connection."""
+    headers: NotRequired[dict[str, str]]
+    """The headers of all requests, in addition to those that identify the run."""
+
+
+class HttpJobPatch(TypedDict):
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
+
+    connection: NotRequired[str | None]
+    url: NotRequired[str | None]
+    submit: NotRequired[str | None]
+    body: NotRequired[str | None]
+    id_field: NotRequired[str | None]
+    status: NotRequired[str | None]
+    state_field: NotRequired[str | None]
+    ended: NotRequired[list[str] | None]
+    result_field: NotRequired[str | None]
+    succeeded: NotRequired[list[str] | None]
+    message_field: NotRequired[str | None]
+    log: NotRequired[str | None]
+    log_field: NotRequired[str | None]
+    cancel: NotRequired[str | None]
+    cancel_body: NotRequired[str | None]
+    token: NotRequired[str | None]
+    headers: NotRequired[dict[str, str | None] | None]
 
 
 class ImportDeleted(TypedDict):
