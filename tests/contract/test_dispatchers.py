@@ -40,7 +40,7 @@ from tests.kit.jobs import SECOND, known, spec
 RUNS = 100
 STEPS = {"schedule", "prepare", "auth", "request", "response", "complete", "error"}
 
-PURE_PYTHON = {"cloudrun", "command", "grpc", "http"}
+PURE_PYTHON = {"cloudrun", "command", "grpc", "http", "http_job"}
 """The protocols whose targets need no other program."""
 
 pytestmark = pytest.mark.parametrize(

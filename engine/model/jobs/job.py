@@ -490,7 +490,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     @property
     def has_remote_work(self) -> bool:
         """Whether an attempt starts work that a server runs on its own, such as a container."""
-        return self.protocol in ("cloudrun", "container", "kubernetes")
+        return self.protocol in ("cloudrun", "container", "http_job", "kubernetes")
 
     @property
     def has_session_work(self) -> bool:
