@@ -89,7 +89,7 @@ def _new_job(console: Console) -> None:
         with section("Values", "∗ required", key="values"):
             form.show_fields(template["variables"])
         _versions_and_export(console, template, ref, namespace)
-    request["values"] = form.values
+    request["values"], request["version"] = form.values, template["version"]
     with right:
         _requirements(console, template, request)
         _with_own_code(template, ref, request, form)

@@ -55,29 +55,11 @@ class TemplateSync:
         """Pack the code of the commit's templates, and find out which versions are new."""
         if self._is_catalogue and not (self._plan.templates or self.problems):
             self._plan.warn("the catalogue has no template; check its branch and its path")
-        sources = {source.key: source for source in self._current_documents()}
-        packed = replace(self._plan, wanted=sources)
+        packed = replace(self._plan, wanted=dict(self._plan.templates))
         self.problems += await packer.pack(packed)
         for source in sorted(packed.wanted.values(), key=_order):
             with self._containing(source):
                 await asyncio.to_thread(self._check_document, source)
-
-    def _current_documents(self) -> Iterator[CommitDocument]:
-        """Yield the documents, except for earlier versions that come too late to be published.
-
-        A file can keep its earlier versions, although the folder of their code has changed since.
-        """
-        published = {
-            f"{each[0].namespace}/{each[0].category}/{each[0].name}": version_order(each[0].version)
-            for each in self._view.templates()
-        }
-        sources = sorted(self._plan.templates.values(), key=_order)
-        newest = {_template_id(source): source for source in sources}
-        for source in sources:
-            is_earlier = source is not newest[_template_id(source)]
-            is_past = () < _order(source) <= (published.get(_template_id(source)) or ())
-            if not (is_earlier and is_past):
-                yield source
 
     def _check_document(self, source: CommitDocument) -> None:
         fields = {
@@ -110,15 +92,16 @@ class TemplateSync:
         return f"the repository {name}" if self._view.resource(f"{REPOSITORY}//{name}") else ""
 
     def removed(self) -> list[PublishedTemplate]:
-        """Return the unused versions of the templates that the repository no longer has."""
+        """Return the unused versions of the templates that the commit has removed or reverted."""
         if self.problems:  # a file with a mistake may be meant to define one of them
             return []
-        defined = {*map(_template_id, self._plan.templates.values())}
+        sources = sorted(self._plan.templates.values(), key=_order)
+        newest = {_template_id(source): _order(source) for source in sources}
         unused = []
         for each in templates_of(self._view, str(self._actor).removeprefix(REPOSITORY_PREFIX)):
             ref = f"{each.category}/{each.name}"
-            if f"{each.namespace}/{ref}" in defined:
-                continue
+            if (version_order(each.version) or ()) <= newest.get(f"{each.namespace}/{ref}", ()):
+                continue  # a file need not keep its earlier versions
             if each.version in self._writes.versions_in_use(ref, each.namespace):
                 self._plan.warn(f"{ref} {each.version} is removed, but stays while jobs use it")
             else:
@@ -127,6 +110,8 @@ class TemplateSync:
 
     async def publish(self) -> None:
         for source, namespace, template, text in self.new:
+            defined = self._plan.templates.values()
+            siblings = [each for each in defined if _template_id(each) == _template_id(source)]
             with self._containing(source):
                 await self._writes.publish(
                     template,
@@ -134,6 +119,7 @@ class TemplateSync:
                     namespace=namespace,
                     actor=self._actor,
                     request_id=new_request_id(),
+                    along_with=[str(each.document.get("version")) for each in siblings],
                 )
 
     async def withdraw_removed(self) -> None:

@@ -31,6 +31,7 @@ from app.features.jobs.schemas import Job
 from app.features.templates.api_common import (
     Namespace,
     catalogue_of,
+    default_version,
     find_template,
     reject_unknown_fields,
 )
@@ -294,13 +295,23 @@ def _requested_job(
     if namespace is None:
         namespace = body.get("namespace") or None
     shelf, template = find_template(services, category, name, namespace, body.get("version", ""))
+    job_namespace = _job_namespace(services, shelf, namespace, body.get("namespace"))
+    values = body.get("values")
+    if not body.get("version") and isinstance(values, dict):
+        template = default_version(shelf, values)
+    return _filled(services, template, job_namespace, body)
+
+
+def _filled(
+    services: Services, template: Template, namespace: str, body: Document
+) -> _RequestedJob:
     given, code = body.get("values") or {}, {"code": body["code"]} if body.get("code") else {}
     values = validate_template_values(template, given)
     check_paths(template, values, has_code=bool(template.code or code))
     document = code | job_from_template(
         template,
         values,
-        namespace=_job_namespace(services, shelf, namespace, body.get("namespace")),
+        namespace=namespace,
         name=body.get("name") or "",
         enabled=body.get("enabled"),
     )

@@ -28,7 +28,9 @@ from engine.model.credentials.redaction import HIDDEN, is_secret_reference
 from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
 from engine.model.jobs.explicit_fields import is_explicit
 from engine.model.jobs.following import inherited_fields
+from engine.model.jobs.image_form import IMAGE_FIELDS, target_in_image
 from engine.model.jobs.job import (
+    COMMAND,
     READ_BACK_FIELD,
     TEMPLATE_TAGS,
     Document,
@@ -75,7 +77,9 @@ def fill_template(
     rendered.setdefault("enabled", True)
     if stored:
         rendered |= {"name": stored.name, "enabled": stored.enabled}
-    job = merged(rendered, expanded_patch(_overrides(template, document)))
+    if any(document.get(name) is not None for name in IMAGE_FIELDS):
+        rendered["dispatch"] = _dispatch_in_image(template, rendered, document)
+    job = merged(rendered, expanded_patch(_overrides(template, rendered, document)))
     spec, _ = parse_template_job(job, template_secrets(template, values), defaults, stored, "")
     if stored and kept:
         check_secrets_stay(stored, spec, kept, may_move_secret)
@@ -112,9 +116,24 @@ def _kept_values(
     return {name: values[name] for name in hidden if name in values}
 
 
-def _overrides(template: Template, document: Mapping[str, Any]) -> Document:
+def _dispatch_in_image(
+    template: Template, rendered: Document, document: Mapping[str, Any]
+) -> Document:
+    """Return the target that runs a template's command in the image that a document names."""
+    command = (rendered.get("dispatch") or {}).get(COMMAND)
+    if command is None:
+        reason = f"applies only to a template with one command, which {template.ref} is not"
+        raise InvalidDocument([Problem("image", reason, "remove it")])
+    # A variable that was left empty, such as the worker's labels, sets no option.
+    options = {name: value for name, value in command.items() if value not in ("", {})}
+    protocol, options = target_in_image(options, document)
+    return {"type": protocol, protocol: options}
+
+
+def _overrides(template: Template, rendered: Document, document: Mapping[str, Any]) -> Document:
     """Return a document's own fields as a merge patch of the template's job."""
-    patch = {name: value for name, value in document.items() if name not in TEMPLATE_FIELDS}
+    handled = (*TEMPLATE_FIELDS, *IMAGE_FIELDS)
+    patch = {name: value for name, value in document.items() if name not in handled}
     tags = patch.pop("tags", None)
     if isinstance(tags, Mapping):
         patch["tags"] = {name: text for name, text in tags.items() if name not in TEMPLATE_TAGS}
@@ -123,7 +142,12 @@ def _overrides(template: Template, document: Mapping[str, Any]) -> Document:
     variables = [name for _, name in placeholders(template.job.get("schedule"), ())]
     has_schedule_value = any(name in (document.get("values") or {}) for name in variables)
     if lacks_own_schedule(document) and not has_schedule_value:
-        patch["schedule"] = None  # like any other job, it then follows its upstream
+        # Like any other job, it then follows its upstream.
+        patch = {"timezone": None, **patch, "schedule": None}
+    own_inputs, declared = patch.get("inputs"), rendered.get("inputs")
+    if isinstance(own_inputs, list) and isinstance(declared, list):  # the script needs its own
+        names = [each.get("name") for each in own_inputs if isinstance(each, Mapping)]
+        patch["inputs"] = [*(each for each in declared if each["name"] not in names), *own_inputs]
     return patch
 
 
@@ -164,6 +188,11 @@ def _reference(template: Template, job: Job) -> Document:
         document["values"] = shown_values
     if job.spec.code and not template.code:  # relative paths need it
         document["code"] = job_document(job)["code"]
+    is_moved_to_image = job.spec.runs_in_image and COMMAND in template.job.get("dispatch", {})
+    if job.spec.target and is_moved_to_image:
+        options = job.spec.target.options
+        document["image"] = options.get("image")
+        document |= {job.spec.protocol: options["connection"]} if "connection" in options else {}
     # A stated policy retries more responses, even if it has the default values.
     has_own_policy = is_explicit(job.spec, "retry_policy") and "retry_policy" not in template.job
     if job.spec.calls_a_url and has_own_policy:

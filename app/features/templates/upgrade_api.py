@@ -16,9 +16,9 @@ from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.templates.api_common import catalogue_of, reject_unknown_fields
+from app.features.templates.api_common import catalogue_of, default_version, reject_unknown_fields
 from app.features.templates.documents import instance_document
-from app.features.templates.instances import TemplateInstance, template_instance
+from app.features.templates.instances import TemplateInstance, installed_values, template_instance
 from app.features.templates.marketplace import by_name
 from app.features.templates.redaction import redact_template_secrets
 from app.features.templates.schemas import (
@@ -35,6 +35,8 @@ from app.features.templates.upgrade import (
 from app.node.services import Services
 from app.writes.secret_holders import may_move_secret
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import (
@@ -100,7 +102,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
     ):
         raise invalid("unset", "is not a list of variables", "name only those without a new value")
     instance = _instance(services, job)
-    new = _target_version(instance, body.get("version") or "")
+    new = _target_version(instance, body.get("version") or "", values)
     actor = actor_of(request)
     plan = plan_upgrade(
         instance,
@@ -166,8 +168,13 @@ def _instance(services: Services, job: StoredJob) -> TemplateInstance:
     return instance
 
 
-def _target_version(instance: TemplateInstance, version: str) -> Template:
+def _target_version(instance: TemplateInstance, version: str, values: Document) -> Template:
     assert instance.catalog_entry is not None, "the caller has checked that the template exists"
+    assert instance.template is not None, "the caller has checked that the version exists"
+    if not version:
+        installed = installed_values(instance.template, instance.job)
+        given = {name: value for name, value in values.items() if value not in (None, "", HIDDEN)}
+        return default_version(instance.catalog_entry, installed | given)
     new = instance.catalog_entry.version(version) if isinstance(version, str) else None
     if new is None:
         versions = ", ".join(template.version for template in instance.catalog_entry.versions)

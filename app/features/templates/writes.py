@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -16,9 +17,11 @@ from app.features.templates.marketplace import (
     find,
 )
 from app.writes.gate import Gate
+from app.writes.policies import add_warning
 from app.writes.refused import Refused
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, Job
+from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, Document, Job
 from engine.model.templates.template import SHARED, Template, template_id, version_order
 from engine.model.templates.template_document import template_document
 from engine.model.validation.reader import NAME
@@ -70,7 +73,7 @@ class TemplateWrites:
         """Check a document that may have been published before.
 
         Raises:
-            InvalidDocument: as for `check`, or it differs and its version is not a later one.
+            InvalidDocument: as for `check`, or its version is published with other content.
             Refused: the caller lacks a permission.
         """
         try:
@@ -81,16 +84,16 @@ class TemplateWrites:
             raise InvalidDocument(error.problems) from None
         if entry is None:
             return Comparison(None, is_published=False)
-        same_version = entry.version(template.version)
-        if same_version and _has_same_content(same_version, template):
-            return Comparison(entry, is_published=True)
-        if (version_order(template.version) or ()) <= (version_order(entry.newest.version) or ()):
-            newest = entry.newest.version
-            reason = f"{newest} is published, and published versions cannot be changed"
-            if same_version and _digest(same_version) != _digest(template):
-                reason += ", nor can their code"
+        published = entry.version(template.version)
+        if published is None:
+            return Comparison(entry, is_published=False)
+        reason = f"{template.version} is published, and published versions cannot be changed"
+        if _digest(published) != _digest(template):
+            hint = "use a higher version number; an earlier version needs a folder of its own"
+            raise InvalidDocument([Problem("version", f"{reason}, nor can their code", hint)])
+        if _without_code(published) != _without_code(template):
             raise InvalidDocument([Problem("version", reason, "use a higher version number")])
-        return Comparison(entry, is_published=False)
+        return Comparison(entry, is_published=True)
 
     async def publish(
         self,
@@ -101,25 +104,36 @@ class TemplateWrites:
         actor: str,
         request_id: str,
         is_demo: bool = False,
+        along_with: Collection[str] = (),
     ) -> None:
         """Publish a checked template in a namespace. `text` is the YAML that was validated.
 
+        The versions in `along_with` are not dropped to make room for it.
+
         Raises:
             InvalidDocument: its code was not uploaded.
-            Refused: this or a later version is already published.
+            Refused: this version is already published.
         """
         if template.code:
             await self._gate.jobs.store_code(template.code, namespace, namespace)
-        in_use: set[str] = set()
-        entry = self._index().get((namespace, template.ref))
-        drops_a_version = entry is not None and len(entry.versions) >= VERSIONS_MAX
-        if drops_a_version and self._gate.level.rules.keeps_used_template_versions:
-            in_use = self.versions_in_use(template.ref, namespace)
         command = structs.replace(
-            self._command(template, text, namespace),
-            is_demo=is_demo or UNSET,
-            in_use=tuple(sorted(in_use)),
+            self._command(template, text, namespace), is_demo=is_demo or UNSET
         )
+        index = self._index()
+        entry = index.get((namespace, template.ref))
+        if entry and self._gate.level.rules.keeps_used_template_versions:
+            if (version_order(template.version) or ()) < (
+                version_order(entry.newest.version) or ()
+            ):
+                command = structs.replace(command, is_earlier=True)
+            if len(entry.versions) >= VERSIONS_MAX:
+                kept = {
+                    template.version,
+                    *along_with,
+                    *self.versions_in_use(template.ref, namespace),
+                }
+                command = structs.replace(command, in_use=tuple(sorted(kept)))
+        self._warn_about_reused_version(index, template, namespace)
         await self._gate.proposer.propose(command, actor, request_id)
 
     async def withdraw(
@@ -130,6 +144,14 @@ class TemplateWrites:
         Raises:
             Refused: the namespace has no such template.
         """
+        index = self._index()
+        jobs = self._jobs_of(index, index[namespace, ref]) if (namespace, ref) in index else []
+        if affected := [job for job in jobs if version in ("", job.spec.tags.get(VERSION_TAG))]:
+            has_namesake = namespace != SHARED and (SHARED, ref) in index
+            effect = f"now mean the {ref} of {SHARED}" if has_namesake else "are now refused"
+            used = f"{ref} is used by {counted(len(affected), 'job')}"
+            message = f"{used}. They keep running, but their documents {effect}"
+            add_warning("template", (namespace, ref), "version", message)
         command = WithdrawTemplate(id=f"{namespace}/{ref}", version=version)
         await self._gate.proposer.propose(command, actor, request_id)
 
@@ -138,6 +160,29 @@ class TemplateWrites:
         index = self._index()
         jobs = self._jobs_of(index, index[namespace, ref]) if (namespace, ref) in index else []
         return {job.spec.tags.get(VERSION_TAG, "") for job in jobs}
+
+    def _warn_about_reused_version(self, index: Index, template: Template, namespace: str) -> None:
+        """Warn if jobs refer to a withdrawn version that had this number."""
+
+        def would_find_it(job: Job) -> bool:
+            found = find(index, template.ref, job.namespace)
+            has_other = found is not None and found.namespace != namespace
+            return namespace in (SHARED, job.namespace) and not has_other
+
+        jobs = [
+            job
+            for job in self._view.jobs()
+            if job.spec.tags.get(TEMPLATE_TAG) == template.ref
+            and job.spec.tags.get(VERSION_TAG) == template.version
+            and would_find_it(job)
+        ]
+        if jobs:
+            message = (
+                f"a withdrawn {template.ref} {template.version} is still used by "
+                f"{counted(len(jobs), 'job')}. If this one differs, applying their documents "
+                "changes them; to avoid that, withdraw it and use another number"
+            )
+            add_warning("template", (namespace, template.ref), "version", message)
 
     def _jobs_of(self, index: Index, entry: CatalogEntry) -> list[Job]:
         ref = entry.newest.ref
@@ -160,7 +205,6 @@ def _digest(template: Template) -> str:
     return template.code.digest if template.code else ""
 
 
-def _has_same_content(first: Template, second: Template) -> bool:
-    """Compare two templates. The same code at another commit is no difference."""
-    one, other = (template_document(replace(each, code=None)) for each in (first, second))
-    return one == other and _digest(first) == _digest(second)
+def _without_code(template: Template) -> Document:
+    """Return a template's document without its code, which may name another commit."""
+    return template_document(replace(template, code=None))

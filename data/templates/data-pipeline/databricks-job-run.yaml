@@ -7,13 +7,13 @@ description: >-
   cancellation also cancels it in Databricks.
 changes: >-
   The run waits for the Databricks job, and fails if that fails. Set the timeout above the job's
-  duration. Give the access token again, as a stored secret.
+  duration. The access token must be a reference to a stored secret.
 icon: hub
 tags: [databricks, spark, untested]
 documentation: https://docs.databricks.com/api/workspace/jobs/runnow
 variables:
   workspace_url: {type: url, title: Workspace, required: true, example: "https://dbc-a1b2345c-d6e7.cloud.databricks.com"}
-  access_token: {type: secret, title: Access token, description: "A stored secret.", required: true, example: "${secret:databricks}"}
+  token: {type: secret, title: Access token, description: "A reference to a stored secret.", required: true, example: "${secret:databricks}"}
   job_number: {type: integer, title: Job, required: true, example: 11223344, min: 1}
   environment: {title: Value of the job parameter environment, default: production}
   timeout: {type: duration, title: Timeout, description: "Includes the time in the queue and the start of the cluster.", default: 12h, min: 1s}
@@ -28,7 +28,7 @@ job:
     type: http_job
     http_job:
       url: "{{workspace_url}}"
-      token: "{{access_token}}"
+      token: "{{token}}"
       submit: POST /api/2.2/jobs/run-now
       body: {job_id: "{{job_number}}", idempotency_token: "{submission_id}", job_parameters: {environment: "{{environment}}"}}
       id_field: run_id

@@ -32,7 +32,10 @@ job:
       body:
         submission_id: "{submission_id}"
         entrypoint: "{{entrypoint}}"
-        runtime_env: {env_vars: {CHRONOS_EXECUTION_ID: "${{ run.id }}", CHRONOS_DATE: "${{ run.date }}"}}
+        runtime_env:
+          env_vars:
+            CHRONOS_EXECUTION_ID: "${{ run.id }}"
+            CHRONOS_DATE: "${{ has(run.period) ? run.period.date : run.date }}"
       status: GET /api/jobs/{remote_id}
       state_field: status
       ended: [SUCCEEDED, FAILED, STOPPED]

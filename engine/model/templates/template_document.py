@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from engine.core import limits
@@ -14,6 +15,7 @@ from engine.model.expressions.errors import CelUnavailable
 from engine.model.jobs.code import code_document, read_code
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Document
+from engine.model.jobs.short_form import expanded
 from engine.model.templates.template import (
     CATEGORIES,
     Template,
@@ -132,7 +134,7 @@ def parse_template(document: object) -> Template:
         documentation=errors.text(document, "documentation"),
         variables=tuple(_variables(document.get("variables"), errors)),
         code=read_code(Reader(document, "", errors.problems), None),
-        job=dict(job),
+        job=_with_full_command(job, errors),
     )
     if "code" in job:
         errors.add("job.code", "belongs to the template", "write code beside job, not in it")
@@ -143,6 +145,20 @@ def parse_template(document: object) -> Template:
     if errors.problems:
         raise InvalidDocument(errors.problems)
     return template
+
+
+def _with_full_command(job: Mapping[str, Any], errors: _ProblemCollector) -> Document:
+    """Return a template's job with the target and the defaults that its `command` stands for."""
+    if "command" not in job:
+        return dict(job)
+    try:
+        full = dict(expanded(job))
+    except InvalidDocument as error:
+        errors.problems += [replace(each, field=f"job.{each.field}") for each in error.problems]
+        return dict(job)
+    if "enabled" not in job:  # that is for each installation to decide
+        del full["enabled"]
+    return full
 
 
 def _check_metadata(

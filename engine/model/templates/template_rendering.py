@@ -52,7 +52,7 @@ def render_template(template: Template, values: Mapping[str, Any]) -> Document:
 
     Every variable that the template uses must have a value.
     """
-    hint = "write webhook or dispatch, in which values are escaped"
+    hint = "write command, webhook or dispatch"
     InvalidDocument.raise_if_any(
         [
             Problem(name, "is not allowed in a template", hint)

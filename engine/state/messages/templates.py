@@ -17,7 +17,8 @@ class PublishTemplate(Command, frozen=True, kw_only=True):
     """Publish a version of a user-defined template.
 
     `id` is `namespace/category/name`, and `text` is the template's YAML. `code` is the hash of its
-    code. `in_use` lists the earlier versions that jobs refer to, which are not dropped.
+    code. `in_use` lists the old versions that must not be dropped. `is_earlier` allows a version
+    below the newest one.
     """
 
     ABOUT = "id"
@@ -28,11 +29,14 @@ class PublishTemplate(Command, frozen=True, kw_only=True):
     is_demo: bool | UnsetType = UNSET
     code: str | UnsetType = UNSET
     in_use: tuple[str, ...] = ()
+    is_earlier: bool | UnsetType = UNSET
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the command's fields need."""
         if self.code:
             return 7, "a template with code"
+        if self.is_earlier:
+            return 7, "a version of a template below its newest one"
         if self.in_use:
             return 7, "more than ten versions of a template"
         return (7, "a template of the demo") if self.is_demo else super().required_level()

@@ -22,7 +22,7 @@ VERSIONS_MAX: Final = 10
 
 @decides(PublishTemplate)
 def publish(state: State, command: PublishTemplate, context: Context) -> Decision:
-    """Publish a new template or a later version of one. Published versions never change."""
+    """Publish a new template or another version of one. Published versions never change."""
     parts = command.id.split("/")
     order = version_order(command.version)
     if len(parts) != 3 or order is None:
@@ -34,7 +34,9 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
         refusal := caps.reject_over_limit(state, caps.TEMPLATES, {namespace: 1})
     ):
         return refusal
-    if versions is not None and order <= (version_order(versions[0].version) or ()):
+    is_unused = all(template.version != command.version for template in versions or ())
+    fills_a_gap = command.is_earlier and is_unused
+    if versions is not None and order <= _order(versions[0]) and not fills_a_gap:
         message = f"{command.version} is not later than the published {versions[0].version}"
         return Rejected(
             code="CONFLICT", message=message, field="version", hint="use a higher version number"
@@ -61,9 +63,13 @@ def published(state: State, event: TemplatePublished) -> None:
     """Store a template version, with the newest version first."""
     template = event.template
     key = template_id(template.namespace, template.category, template.name)
-    versions = [template, *state.templates.get(key, ())]
+    versions = sorted([template, *state.templates.get(key, ())], key=_order, reverse=True)
     still_used = [old for old in versions[VERSIONS_MAX:] if old.version in event.in_use]
     state.templates[key] = versions[:VERSIONS_MAX] + still_used
+
+
+def _order(template: PublishedTemplate) -> tuple[int, ...]:
+    return version_order(template.version) or ()
 
 
 @decides(WithdrawTemplate)

@@ -499,7 +499,13 @@ def test_timeline_and_calendar_are_printed_as_rows(
 
 def test_why_accepts_informal_times(run: Run, tmp_path: Path) -> None:
     assert run("job", "create", "-f", write_jobs_file(tmp_path, TWO)).exit_code == 0
-    for time_text in ("00:00", "yesterday 02:00", "2026-12-18 02:00", "2 h ago", "at noon"):
+    for time_text in (
+        "00:00",
+        "yesterday 02:00",
+        "2026-12-18 02:00",
+        "2 h ago",
+        "yesterday at noon",
+    ):
         explanation = json_output(run("why", "default/nightly", time_text, "-o", "json"))
         assert explanation["verdict"] == "not_created"
     refused = run("why", "default/nightly", "after lunch")

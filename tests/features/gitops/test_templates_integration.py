@@ -79,6 +79,32 @@ async def test_a_changed_version_is_refused_and_stops_nothing_else(tmp_path):
         assert node.jobs() == {"a"}
 
 
+async def test_versions_are_added_below_the_newest_and_withdrawn_by_a_revert(tmp_path):
+    async with synced_repository(tmp_path) as (forge, node):
+        forge.commit({"t.yaml": template(version="1.1.0")})
+        await node.look()
+        many = "---\n".join(template(version=f"1.{minor}.0") for minor in range(12))
+        forge.commit({"t.yaml": many, "user.yaml": user()})
+        assert (await node.now())["error"] == ""
+        assert len(published(node)) == 12
+        forge.commit({"t.yaml": template(version="1.1.0")})
+        await node.now()
+        assert published(node) == {"default/ping 1.0.0", "default/ping 1.1.0"}
+
+
+async def test_an_earlier_version_that_shares_changed_code_is_reported(tmp_path):
+    def with_code(version):
+        command = {"schedule": "@daily", "command": "sh r.sh"}
+        return template(version=version, code=".", variables={}, job=command)
+
+    async with synced_repository(tmp_path) as (forge, node):
+        forge.commit({"p/t.yaml": with_code("1.0.0"), "p/r.sh": "echo 1"})
+        assert (await node.look())["error"] == ""
+        both = f"{with_code('2.0.0')}---\n{with_code('1.0.0')}"
+        forge.commit({"p/t.yaml": both, "p/r.sh": "echo 2"})
+        assert "a folder of its own" in (await node.now())["error"]
+
+
 async def test_a_catalogue_brings_only_its_valid_templates(tmp_path):
     async with synced_repository(tmp_path, catalogue=True) as (forge, node):
         files = {

@@ -351,10 +351,12 @@ async def test_each_template_error_names_its_field(
     assert field in await refused(await publish(client, text), 400)
 
 
-async def test_a_published_version_must_be_higher_than_the_last(client: httpx.AsyncClient) -> None:
-    await data(await publish(client, NEWER), 201)
+async def test_a_version_is_published_only_once(client: httpx.AsyncClient) -> None:
     for text in (NEWER, custom_template()):
+        await data(await publish(client, text), 201)
         assert "version" in await refused(await publish(client, text), 409)
+    newest = await data(await client.get("/api/v1/templates/reporting/sales-digest"))
+    assert newest["version"] == "1.1.0"
 
 
 async def test_a_value_that_had_its_default_can_be_changed(client: httpx.AsyncClient) -> None:

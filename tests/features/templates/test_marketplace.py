@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -62,7 +63,7 @@ def test_a_template_renders_a_valid_job_from_defaults_and_examples(template: Tem
     values = validate_template_values(template, sample_values(template))
     spec, _ = parse_job(job_from_template(template, values))
     assert spec.name == template.name
-    assert "{{" not in repr(spec).replace("${{ inputs.", "").replace("${{ run.", "")
+    assert "{{" not in re.sub(r"\$\{\{ (inputs\.|run\.|has\()", "", repr(spec))
     assert template.icon in ALL_MATERIAL_ICONS
     assert template.description
     assert template.documentation

@@ -1,5 +1,7 @@
 """Runs the Ray template on three real nodes, and compares each run with what a real Ray reports."""
 
+from datetime import date
+
 import pytest
 
 from tests.kit.cluster import wait_for
@@ -41,6 +43,21 @@ def test_a_success_has_the_log_and_the_id(start, ray):
     assert (result["status"], ray.states(run.id)) == ("success", ["SUCCEEDED"]), result["error"]
     assert f"run {run.id}" in run.lines()
     assert ray.get(f"/api/jobs/{run.outputs()['remote_id']}")["status"] == "SUCCEEDED"
+
+
+def test_a_job_with_a_period_gets_its_date(start, nodes):
+    node, values = nodes.leader(), {"entrypoint": "echo day $CHRONOS_DATE"}
+    run = start(**values)
+    job = f"/api/v1/jobs/{run.result()['job_id']}"
+    today = date.fromisoformat(run.result()["scheduled_time"][:10])
+    assert f"day {today}" in run.lines()
+    name = node.request("PATCH", job, json={"covers": "previous-month", "schedule": "@monthly"})[
+        "name"
+    ]
+    run = RemoteRun(nodes, name)
+    assert run.result()["status"] == "success"
+    (day,) = (line.removeprefix("day ") for line in run.lines() if line.startswith("day "))
+    assert date.fromisoformat(day) < today.replace(day=1)
 
 
 def test_a_failure_has_the_exit_code_and_the_exception(start, ray):

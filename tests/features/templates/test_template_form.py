@@ -122,7 +122,9 @@ def test_a_job_of_an_earlier_release_is_converted_with_its_secret(apply, served_
 def test_a_job_with_dependencies_follows_them_unless_it_has_a_schedule(apply, served_door):
     first = {"name": "first", "schedule": "0 1 * * *", "url": URL}
     own = job(name="own", dependencies=["first"], values={"token": TOKEN, "schedule": "0 9 * * *"})
-    apply(template(), job(dependencies=["first"]), own, first)
+    zoned = template()
+    zoned["job"]["timezone"] = "Europe/Berlin"
+    assert "is ignored" not in apply(zoned, job(dependencies=["first"]), own, first)
     schedules = {each.name: each.spec.schedule for each in served_door.store.view.jobs()}
     assert schedules == {"first": "0 1 * * *", "ping": "0 1 * * *", "own": "0 9 * * *"}
 
@@ -184,3 +186,46 @@ def test_every_installed_job_becomes_a_short_document():
             parse_job(document)
         whole, _ = fill_template(index, document, installed, Defaults())
         assert parse_job(whole, installed)[0] == installed.spec
+
+
+@pytest.mark.parametrize("engine", ["container", "kubernetes"])
+def test_two_lines_move_a_templates_command_into_an_image(engine):
+    index = by_name(built_in())
+    document = {
+        "name": "extract",
+        "template": "data-pipeline/python-script",
+        "version": "2.0.0",
+        "values": {"script": "extract.py"},
+        "code": {"digest": "a" * 64},
+        "image": "python:3.12-slim",
+        engine: "big",
+    }
+    spec, _ = parse_job(fill_template(index, document, None, Defaults())[0])
+    assert (spec.protocol, spec.target.options["image"]) == (engine, "python:3.12-slim")
+    assert spec.target.options["env"]["SCRIPT"] == "extract.py"
+    assert template_form(index, known("job_a", spec), Defaults()) == document
+
+
+def test_a_script_with_a_literal_token_gets_the_last_version_that_accepts_it(run, served_door):
+    options = ["--set", f"workspace_url={URL}", "--set", "job_number=1", "--set", f"token={TOKEN}"]
+    install = ["template", "install", "data-pipeline/databricks-job-run", *options]
+    assert "store it separately" in run(*install, "--version", "2.0.0").output
+    assert "version 1.1.0 is used" in run(*install).output
+    assert served_door.store.view.job("default/databricks-job-run").spec.webhook.auth.token == TOKEN
+    upgrade = ["template", "upgrade", "databricks-job-run", "--set"]
+    assert "edited with 1.1.0" in run(*upgrade, "environment=test").output
+    assert "to 2.0.0" in run(*upgrade, "token=${secret:databricks}", "--dry-run").output
+
+
+def test_withdrawing_and_reusing_a_version_in_use_warns(apply, run):
+    apply(template(), job(namespace="shop"))
+    assert "used by 1 job" in run("template", "withdraw", "monitoring/shop").output
+    assert "applying their documents changes them" in apply(template(path="/other"))
+
+
+def test_own_inputs_are_added_to_those_of_the_template():
+    values = {"source": "/srv", "directory": "/var/backups"}
+    reference = {"template": "backup/tar-archive", "version": "3.0.0", "values": values}
+    document = {"name": "a", **reference, "inputs": [{"name": "note", "default": ""}]}
+    spec, _ = parse_job(fill_template(by_name(built_in()), document, None, Defaults())[0])
+    assert {each.name for each in spec.inputs} == {"accept_change", "note"}

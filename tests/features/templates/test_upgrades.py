@@ -23,7 +23,13 @@ def test_a_job_from_an_older_version_upgrades_to_the_newest(
     shelf: CatalogEntry, old: Template
 ) -> None:
     new = shelf.newest
-    spec, _ = parse_job(job_from_template(old, validate_template_values(old, sample_values(old))))
+    references = {
+        each.name: each.example
+        for each in new.variables
+        if each.is_reference(each.example) and old.variable(each.name)
+    }
+    values = validate_template_values(old, sample_values(old) | references)
+    spec, _ = parse_job(job_from_template(old, values))
     instance = TemplateInstance(known("job_a", spec), old.ref, old.version, shelf)
     plan = plan_upgrade(instance, new, {}, {}, Defaults())
     samples = sample_values(new)

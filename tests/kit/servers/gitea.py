@@ -98,7 +98,7 @@ class Gitea(Server):
     def create_repository(self, name: str) -> None:
         """Create a repository without the hooks that check permissions, which each start Gitea."""
         self.ask("POST", "/user/repos", {"name": name, "default_branch": "main"})
-        (hooks,) = self.folder.glob(f"**/{USER}/{name}.git/hooks")
+        (hooks,) = self.folder.glob(f"data/*/{USER}/{name}.git/hooks")
         for hook in ("pre-receive", "update"):
             (hooks / hook).unlink()
 

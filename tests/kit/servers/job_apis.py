@@ -10,7 +10,8 @@ import threading
 from dataclasses import dataclass
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from app.features.templates.marketplace import built_in, job_from_template
+from app.features.templates.instances import job_from_template
+from app.features.templates.marketplace import built_in
 from engine.model.templates.template_document import validate_template_values
 from tests.kit.scripted_api import ApiResponse
 
@@ -93,7 +94,7 @@ class DatabricksApi(JobApi):
     """An ID that a floating-point number cannot hold."""
 
     def document(self, url, **options):
-        values = {"workspace_url": url, "job_number": self.JOB_ID, "access_token": "${secret:a}"}
+        values = {"workspace_url": url, "job_number": self.JOB_ID, "token": "${secret:a}"}
         return _document("databricks-job-run", values, options)
 
     def handle(self, request):
