@@ -19,7 +19,7 @@ from engine.model.calendar import YEARS_AHEAD, YEARS_BEHIND, Calendar
 from engine.model.calendar_document import calendar_document, parse_calendar
 from engine.model.jobs.job import Document
 from engine.model.kinds import NAME
-from engine.model.templates.template import Template, version_order
+from engine.model.templates.template import Template
 from engine.model.templates.template_document import template_document
 from engine.state.messages.calendars import SaveCalendar
 
@@ -83,8 +83,8 @@ async def plan_template(services: Services, fields: Document, actor: str) -> Cha
     after = template_document(template)
     newest = template_document(entry.newest) if entry else None
     write = partial(writes.publish, template, write_yaml(fields), namespace=namespace, actor=actor)
-    order = version_order(template.version) or ()
-    return Change(after if is_published else newest, after, write, order, (namespace, template))
+    before = after if is_published else newest
+    return Change(before, after, write, template.order, (namespace, template))
 
 
 PLANNERS: Final = {"calendar": plan_calendar, "template": plan_template}

@@ -58,7 +58,7 @@ class CatalogEntry:
         return [
             {"version": template.version, "changes": template.changes}
             for template in self.versions
-            if first < (version_order(template.version) or ()) <= last
+            if first < template.order <= last
         ]
 
 

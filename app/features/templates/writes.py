@@ -22,7 +22,7 @@ from app.writes.refused import Refused
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, Document, Job
-from engine.model.templates.template import SHARED, Template, template_id, version_order
+from engine.model.templates.template import SHARED, Template, template_id
 from engine.model.templates.template_document import template_document
 from engine.model.validation.reader import NAME
 from engine.state.messages.templates import PublishTemplate, WithdrawTemplate
@@ -63,7 +63,7 @@ class TemplateWrites:
             return entry
         if entry.namespace == BUILT_IN:
             reason = f"{template.ref} is the name of a built-in template"
-        elif any(job.namespace == namespace for job in self._jobs_of(index, entry)):
+        elif any(job.namespace == namespace for job in self._jobs_of(index, template.ref, SHARED)):
             reason = f"jobs in {namespace} use the template {template.ref} of {SHARED}"
         else:
             return None
@@ -122,17 +122,12 @@ class TemplateWrites:
         index = self._index()
         entry = index.get((namespace, template.ref))
         if entry and self._gate.level.rules.keeps_used_template_versions:
-            if (version_order(template.version) or ()) < (
-                version_order(entry.newest.version) or ()
-            ):
+            if template.order < entry.newest.order:
                 command = structs.replace(command, is_earlier=True)
-            if len(entry.versions) >= VERSIONS_MAX:
-                kept = {
-                    template.version,
-                    *along_with,
-                    *self.versions_in_use(template.ref, namespace),
-                }
-                command = structs.replace(command, in_use=tuple(sorted(kept)))
+            if len(entry.versions) >= VERSIONS_MAX:  # publishing drops the versions beyond these
+                in_use = self.versions_in_use(template.ref, namespace)
+                kept = sorted({template.version, *along_with, *in_use})
+                command = structs.replace(command, in_use=tuple(kept))
         self._warn_about_reused_version(index, template, namespace)
         await self._gate.proposer.propose(command, actor, request_id)
 
@@ -145,7 +140,7 @@ class TemplateWrites:
             Refused: the namespace has no such template.
         """
         index = self._index()
-        jobs = self._jobs_of(index, index[namespace, ref]) if (namespace, ref) in index else []
+        jobs = self._jobs_of(index, ref, namespace)
         if affected := [job for job in jobs if version in ("", job.spec.tags.get(VERSION_TAG))]:
             has_namesake = namespace != SHARED and (SHARED, ref) in index
             effect = f"now mean the {ref} of {SHARED}" if has_namesake else "are now refused"
@@ -157,25 +152,13 @@ class TemplateWrites:
 
     def versions_in_use(self, ref: str, namespace: str) -> set[str]:
         """Return the versions of a custom template that the jobs of any namespace refer to."""
-        index = self._index()
-        jobs = self._jobs_of(index, index[namespace, ref]) if (namespace, ref) in index else []
+        jobs = self._jobs_of(self._index(), ref, namespace)
         return {job.spec.tags.get(VERSION_TAG, "") for job in jobs}
 
     def _warn_about_reused_version(self, index: Index, template: Template, namespace: str) -> None:
         """Warn if jobs refer to a withdrawn version that had this number."""
-
-        def would_find_it(job: Job) -> bool:
-            found = find(index, template.ref, job.namespace)
-            has_other = found is not None and found.namespace != namespace
-            return namespace in (SHARED, job.namespace) and not has_other
-
-        jobs = [
-            job
-            for job in self._view.jobs()
-            if job.spec.tags.get(TEMPLATE_TAG) == template.ref
-            and job.spec.tags.get(VERSION_TAG) == template.version
-            and would_find_it(job)
-        ]
+        jobs = self._jobs_of(index, template.ref, namespace)
+        jobs = [job for job in jobs if job.spec.tags.get(VERSION_TAG) == template.version]
         if jobs:
             message = (
                 f"a withdrawn {template.ref} {template.version} is still used by "
@@ -184,10 +167,15 @@ class TemplateWrites:
             )
             add_warning("template", (namespace, template.ref), "version", message)
 
-    def _jobs_of(self, index: Index, entry: CatalogEntry) -> list[Job]:
-        ref = entry.newest.ref
+    def _jobs_of(self, index: Index, ref: str, namespace: str) -> list[Job]:
+        """Return the jobs whose `ref` means the template of a namespace, or would if it existed."""
+
+        def means_it(job: Job) -> bool:
+            has_own_template = (job.namespace, ref) in index
+            return job.namespace == namespace or (namespace == SHARED and not has_own_template)
+
         named = (job for job in self._view.jobs() if job.spec.tags.get(TEMPLATE_TAG) == ref)
-        return [job for job in named if find(index, ref, job.namespace) is entry]
+        return [job for job in named if means_it(job)]
 
     def _index(self) -> Index:
         return by_name(catalogue(self._view.templates()))

@@ -103,6 +103,11 @@ class Template:
         """The name by which users refer to the template: `category/name`."""
         return f"{self.category}/{self.name}"
 
+    @property
+    def order(self) -> tuple[int, ...]:
+        """The sort key of the template's version."""
+        return version_order(self.version) or ()
+
     def variable(self, name: str) -> Variable | None:
         """Return the template's variable with this name, or None."""
         return next((variable for variable in self.variables if variable.name == name), None)
