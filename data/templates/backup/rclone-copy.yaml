@@ -114,8 +114,12 @@ job:
           local log errors
           if log=$("$@" 2>&1); then grep -v ' ERROR : ' <<<"$log" || true; return; fi
           # An empty source checksum follows another error, which says why the file could not be read.
-          errors=$(grep ' ERROR : ' <<<"$log" | grep -v -e ' ERROR : Attempt ' -e ': corrupted on transfer: .* "" vs ') || true
-          if [ -n "$errors" ] && ! grep -vE "(l?stat|open) $(sed 's/[^[:alnum:]/]/./g' <<<"${PWD%/}")/.*: no such file or directory$" <<<"$errors" >/dev/null; then
+          # After any error, rclone leaves its deletions to the next run.
+          errors=$(grep ' ERROR : ' <<<"$log" | grep -v -e ' ERROR : Attempt ' -e ': corrupted on transfer: .* "" vs ' \
+            -e ': not deleting [a-z]* as there were IO errors$') || true
+          deleted_file="(l?stat|open|readdirent) $(sed 's/[^[:alnum:]/]/./g' <<<"${PWD%/}")/.*: no such file or directory$"
+          deleted_directory=': error reading source directory: directory not found$'
+          if [ -n "$errors" ] && ! grep -vE "$deleted_file|$deleted_directory" <<<"$errors" >/dev/null; then
             log_count "Attempts to copy a file that had been deleted" "$errors"
           else
             echo "$log" >&2

@@ -18,6 +18,10 @@ advise_for "$CHRONOS_JOB"
 # A template defines this too if only an administrator can restore everything.
 admin_restore_command() { :; }
 
+# A template with several sources defines these too, because the total hides the loss of a small one.
+compare_parts() { :; }
+note_parts() { :; }
+
 # compare UNIT NEW OLD
 compare() {
   if (($2 * 100 < $3 * MIN_SIZE_PERCENT)); then shrinkage="has $(($2)) $1 instead of $(($3))"; fi
@@ -71,9 +75,11 @@ verify_step() {
     "It is kept as $copy.${verify_advice:+ $verify_advice}"
 
   compare_sizes
+  compare_parts
   compare_contents
   [ -z "$shrinkage" ] || fail "The new copy $shrinkage, so the older ones stay. $accept_advice"
   mark_verified
+  note_parts
   write_note contents "$is_empty $rows"
   report_copy true
   echo "Created $copy"

@@ -42,7 +42,11 @@ verify_copy() {
 compare_with_mirror() {
   compare bytes "$bytes" "$mirror_bytes"
   compare files "$files" "$mirror_files"
+  compare_sources
 }
+
+# A mirror compares its sources earlier, and may only warn.
+compare_parts() { :; }
 
 # The source is measured again, because it can lose its files during a long transfer.
 compare_sizes() {

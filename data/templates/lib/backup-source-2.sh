@@ -68,6 +68,35 @@ measure_source() {
   ((files > 0)) || is_empty=true
 }
 
+# Prints the number of files and the path of each source, if there are several.
+count_each_source() (
+  enter_source
+  ((${#sources[@]} > 1)) || exit 0
+  for source in "${sources[@]}"; do
+    members=(".${source%/}")
+    echo "$(($(find_in_source \( -type f -o -type l \) -print | wc -l))) $source"
+  done
+)
+
+# A source with very few files counts as shrunken only if it has lost all of them.
+compare_sources() {
+  local count source before
+  source_counts=$(count_each_source)
+  while read -r count source; do
+    before=$(read_note "files in $source")
+    if [ -n "$before" ] && ((before >= 5 || count == 0)); then compare "files from $source" "$count" "$before"; fi
+  done <<<"$source_counts"
+}
+
+compare_parts() { compare_sources; }
+
+note_parts() {
+  local count source
+  while read -r count source; do
+    if [ -n "$source" ]; then write_note "files in $source" "$count"; fi
+  done <<<"$source_counts"
+}
+
 # Sets `outside_links` to the symbolic links that lead to data outside the source, one on each line.
 find_outside_links() {
   local link target

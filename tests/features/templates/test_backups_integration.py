@@ -443,6 +443,18 @@ def test_sources_and_excluded_files(job, subject, has_two_sources):
         job.fails("is empty")
 
 
+@only(*(kind for kind in DIRECTORIES if not issubclass(kind, Restic)))
+def test_the_total_does_not_hide_the_loss_of_a_small_source(job, subject):
+    small = subject.root / "etc"
+    (small / "sub").mkdir(parents=True)
+    (small / "app.conf").write_text("text")
+    deletion = {} if isinstance(subject, Tar) else {"delete": True}
+    job.change(source=f"{subject.source}, {small}", **deletion).backs_up()
+    (small / "app.conf").unlink()
+    job.fails(f"0 files from {small} instead of 1")
+    assert isinstance(subject, Tar) or [*subject.destination.rglob("app.conf")]
+
+
 @only(Tar)
 def test_the_check_finds_an_unreadable_file(node, subject):
     give_to("nobody", subject.root)
