@@ -14,7 +14,7 @@ requirements:
   - A directory that this machine and the compute nodes share.
 documentation: https://slurm.schedmd.com/sbatch.html
 variables:
-  command: {title: Command, description: "Bash runs it in the shared directory, or in the job's code if it has any.", required: true, example: srun python train.py, max: 4000}
+  command: {title: Command, description: "Bash runs it in the shared directory, or in the job's code if it has any. If it is a batch script, that script's #SBATCH lines apply.", required: true, example: srun python train.py, max: 4000}
   directory: {title: Shared directory, description: "An absolute path. Its folder chronos-runs keeps each job's ID, output and files for a week.", required: true, example: /shared/team, pattern: "/.*"}
   options: {title: Options of sbatch, description: "One long option per line, without quotes.", example: "--time=2:00:00", max: 4000}
   slurm_conf: {title: Slurm's configuration file, description: "If empty, Slurm uses its default.", example: /etc/slurm/slurm.conf, pattern: "/.+"}

@@ -28,18 +28,48 @@ wait_for_slurm() {
   sleep 2
 }
 
+# refuse_unusable OPTION
+refuse_unusable() {
+  case $1 in
+    --export=ALL*) ;;
+    --export*) fail "the option $1 would hide the run's date and folders from the job; begin its list with ALL" ;;
+    -a* | -M* | -W | --array* | --clusters* | --wait | --wrap* | --test-only)
+      fail "the option $1 cannot be used, because Chronos must follow this one job; remove it" ;;
+  esac
+}
+
 read_options() {
   local option
   options=()
   while IFS= read -r option; do
+    refuse_unusable "$option"
     case $option in
       '') ;;
-      --array* | --clusters* | --wait | --wrap* | --output* | --error* | --job-name* | --chdir* | --hold | --test-only)
-        fail "the option $option cannot be used, because Chronos must follow this one job; remove it" ;;
+      --output* | --error* | --job-name* | --chdir* | --hold)
+        fail "the option $option cannot be used, because Chronos sets it; remove it" ;;
       --*) options+=("$option") ;;
       *) fail "$option is not a long option of sbatch; write one per line, such as --partition=gpu" ;;
     esac
   done <<<"$JOB_OPTIONS"
+}
+
+# If the command starts a batch script, its #SBATCH lines apply, as they would with sbatch.
+read_batch_script() {
+  local first second script word
+  directives=
+  read -r first second _ <<<"$JOB_COMMAND"
+  [ "${first##*/}" != sbatch ] ||
+    fail "Chronos calls sbatch itself; write only the script's path, and its #SBATCH lines apply"
+  case $first in bash | sh) script=$second ;; *) script=$first ;; esac
+  [[ $script = /* ]] || script=${CHRONOS_CODE:-$SHARED_DIRECTORY}/$script
+  [ -f "$script" ] || return 0
+  directives=$(LC_ALL=C sed -n '/^[[:space:]]*[^#[:space:]]/q; /^#SBATCH/p' "$script")
+  [ -n "$directives" ] || return 0
+  while read -r word; do refuse_unusable "$word"; done < <(sed 's/[[:space:]]#.*//' <<<"$directives" | tr -s ' \t' '\n')
+  # sbatch does not need a script to be executable.
+  if [[ $first != bash && $first != sh ]]; then
+    if [ -x "$script" ]; then [[ $first = */* ]] || JOB_COMMAND=./$JOB_COMMAND; else JOB_COMMAND="bash $JOB_COMMAND"; fi
+  fi
 }
 
 # A job whose failure was reported makes way for a new one. Any other is the run's current job.
@@ -62,12 +92,38 @@ remove_old_runs() {
 # record NAME TEXT
 record() { printf '%s\n' "$2" >"$folder/$1.new" && mv "$folder/$1.new" "$folder/$1"; }
 
-# Finds a job whose ID was never recorded. It is still held, so Slurm cannot have forgotten it.
-find_held_job() {
+# Finds a job whose ID is not in the run's folder. If that was never recorded, the job is still
+# held, so Slurm cannot have forgotten it.
+find_job() {
   local found
-  found=$(squeue --noheader --all --user="$(id -un)" --name="$job_name" --format=%A 2>&1) ||
+  found=$(squeue --noheader --all --states=all --user="$(id -un)" --name="$job_name" --format=%A 2>&1) ||
     { wait_for_slurm "$found"; return 1; }
   job_id=$(grep -m1 -xE '[0-9]+' <<<"$found" || true)
+}
+
+# The shared directory may have been edited since the job was submitted.
+use_folder_of_job() {
+  local output
+  output=$(scontrol show job "$job_id" 2>/dev/null | sed -n 's/^ *StdOut=//p')
+  if [[ $output = */"$CHRONOS_EXECUTION_ID"/*/output && -d ${output%/output} ]]; then
+    folder=${output%/output}
+    run_folder=${folder%/*}
+  fi
+}
+
+# Prints a checksum of the command, its options and its code.
+definition() {
+  {
+    printf '%s\n' "$JOB_COMMAND" "$JOB_OPTIONS"
+    if [ -d "${CHRONOS_CODE:-}" ]; then (cd "$CHRONOS_CODE" && find . -type f -exec cksum {} + | LC_ALL=C sort); fi
+  } | cksum
+}
+
+attach() {
+  echo "Attached to Slurm job $job_id"
+  if [ -e "$folder/definition" ] && [ "$(<"$folder/definition")" != "$(definition)" ]; then
+    warn "The job was edited after Slurm job $job_id was submitted. This run's results are those of the earlier version."
+  fi
 }
 
 # Chronos deletes an attempt's own folders when it ends, and compute nodes may not see them.
@@ -84,32 +140,36 @@ submit() (
   share CHRONOS_CODE code && share CHRONOS_UPSTREAM upstream && share CHRONOS_FILES files || exit
   export CHRONOS_OUTPUT=$folder/values
   sbatch --no-requeue "${options[@]}" --parsable --hold --job-name="$job_name" \
-    --chdir="${CHRONOS_CODE:-$SHARED_DIRECTORY}" --output="${folder//%/%%}/output" --open-mode=append \
+    --chdir="${CHRONOS_CODE:-$SHARED_DIRECTORY}" --open-mode=append \
+    --output="${folder//%/%%}/output" --error="${folder//%/%%}/output" \
     "$folder/script"
 )
 
 write_script() {
-  printf '#!/bin/bash\nbash -c %q\ncode=$?\necho $code >%q\nexit $code\n' \
-    "$JOB_COMMAND" "$folder/exit-code" >"$folder/script"
+  printf '#!/bin/bash\n%s\nbash -c %q\ncode=$?\necho $code >%q\nexit $code\n' \
+    "$directives" "$JOB_COMMAND" "$folder/exit-code" >"$folder/script"
 }
 
 submit_or_attach() {
   local submitted
   if [ -e "$folder/job-id" ]; then
     job_id=$(<"$folder/job-id")
-    echo "Attached to Slurm job $job_id"
+    attach
     return
   fi
-  until find_held_job; do [ -z "$is_stopping" ] || exit 1; done
-  if [ -z "$job_id" ]; then
+  until find_job; do [ -z "$is_stopping" ] || exit 1; done
+  if [ -n "$job_id" ]; then
+    use_folder_of_job
+    if [ -e "$folder/job-id" ]; then attach; return; fi
+  else
     [ -z "$is_stopping" ] || exit 1
-    write_script || fail "the batch script cannot be written to $folder"
+    write_script && record definition "$(definition)" || fail "the batch script cannot be written to $folder"
     if submitted=$(submit 2>"$folder/sbatch-errors"); then
       job_id=${submitted##*$'\n'}
       job_id=${job_id%%;*}
       cat "$folder/sbatch-errors" >&2
     else # the controller may have accepted the job although its response was lost
-      until find_held_job; do [ -z "$is_stopping" ] || exit 1; done
+      until find_job; do [ -z "$is_stopping" ] || exit 1; done
     fi
   fi
   if [ -z "$job_id" ]; then
@@ -239,6 +299,7 @@ report_result() {
 }
 
 read_options
+read_batch_script
 for program in sbatch scancel scontrol squeue; do
   command -v $program >/dev/null || fail "$program is not installed, or not in the job's PATH"
 done

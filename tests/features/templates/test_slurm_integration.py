@@ -2,6 +2,7 @@
 
 import os
 import signal
+from contextlib import suppress
 
 import pytest
 
@@ -61,6 +62,18 @@ def test_a_success_has_the_output_the_values_and_the_id(start, slurm):
     assert ("it's 2" in run.lines(), result["metrics"]) == (True, {"rows": 7})
 
 
+def test_a_batch_script_keeps_its_directives(start, slurm, tmp_path):
+    script = tmp_path / "train.sbatch"
+    lines = ["#!/bin/bash", "#SBATCH -c 2  # two", "#SBATCH -e own.err", "#SBATCH -J own"]
+    script.write_text("\n".join([*lines, 'echo "$1 $SLURM_CPUS_PER_TASK" >&2', "exit 4"]))
+    run = start(f"{script} cpus")
+    assert (run.result()["error"], slurm.states(run.id)) == ("exit status 4", ["FAILED"])
+    assert "cpus 2" in run.lines()
+    nested = start(f"sbatch {script}")
+    assert "write only the script's path" in nested.result()["cause_line"]
+    assert slurm.states(nested.id) == []
+
+
 def test_a_failure_has_the_exit_code_and_the_cause(start, slurm):
     run = start("echo \"KeyError: 'amount'\" >&2; exit 3")
     result = run.result()
@@ -104,7 +117,8 @@ def test_the_state_in_which_slurm_ends_a_job_is_the_cause(start, slurm, tmp_path
     else:
         node = f"NodeName={slurm_server.NODE}"
         slurm.call("scontrol", "update", node, "State=DOWN", "Reason=test")
-        slurm.call("scontrol", "update", node, "State=RESUME")
+        with suppress(AssertionError):  # the node may have come back by itself
+            slurm.call("scontrol", "update", node, "State=RESUME")
     result = run.result()
     assert (result["status"], slurm.states(run.id)) == ("failed", [state])
     assert run.outputs()["slurm_state"] == state

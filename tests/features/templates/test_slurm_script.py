@@ -15,7 +15,7 @@ class Attempts:
     """Attempts of one run. Each client program is a line of shell code."""
 
     def __init__(self, folder):
-        self.folder = folder
+        self.folder, self.variables, self.output = folder, {}, ""
         self.programs = {"sbatch": "echo 7", "squeue": ":", "scancel": ":", "sacct": "exit 1"}
 
     def run(self, **programs):
@@ -35,7 +35,7 @@ class Attempts:
         }
         done = subprocess.run(
             ["bash", "-c", template.job["dispatch"]["command"]["run"]],
-            env=variables,
+            env=variables | self.variables,
             cwd=self.folder,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -43,6 +43,7 @@ class Attempts:
             check=False,
             timeout=60,
         )
+        self.output = done.stdout
         return done.returncode, done.stdout.splitlines()[-1]
 
     @property
@@ -101,3 +102,19 @@ def test_a_job_with_an_unknown_result_is_never_submitted_again(attempts):
         status, line = attempts.run(scontrol=scontrol)
         assert (status, line.endswith("its result is unknown")) == (1, True)
     assert attempts.submissions == 1
+
+
+def test_an_attempt_after_an_edit_follows_the_job_in_its_old_folder_and_warns(attempts):
+    attempts.run(scontrol=shown("COMPLETED"))
+    output = attempts.folder / "chronos-runs/exe_1/1/output"
+    output.write_text("the old job's output\n")
+    attempts.variables = {"SHARED_DIRECTORY": str(attempts.folder / "new"), "JOB_COMMAND": "true"}
+    status, _ = attempts.run(squeue="echo 7", scontrol=f"echo '   StdOut={output}'")
+    assert (status, attempts.submissions) == (0, 1)
+    assert "the old job's output" in attempts.output
+    assert "those of the earlier version" in attempts.output
+
+
+def test_an_option_that_hides_the_runs_variables_is_refused(attempts):
+    attempts.variables = {"JOB_OPTIONS": "--export=NONE"}
+    assert "begin its list with ALL" in attempts.run(scontrol=":")[1]
