@@ -12,7 +12,9 @@ from engine.model.jobs.short_form import SHORT_FIELDS
 from engine.model.machine import Machine
 from engine.model.repository_sync import SyncedResource
 from engine.model.resource import Resource
+from engine.model.runs.inputs import run_values_read
 from engine.model.targets import is_login
+from engine.model.targets.http_job import HTTP_JOB
 from engine.state.view import View
 from engine.timing.parse import is_reboot
 
@@ -90,12 +92,19 @@ def _fields_without_effect(document: Mapping[str, Any], spec: JobSpec) -> Iterat
     if spec.covers and spec.missed_run_policy is not MissedRunPolicy.EXECUTE_ALL:
         reason = f"with {spec.missed_run_policy}, missed periods wait for a repair"
         yield Problem("missed_run_policy", reason, "remove it to catch up on all of them")
+    if spec.covers and spec.protocol == HTTP_JOB and not _reads_period(spec):
+        reason = "the request does not name the period, so the remote job may work on another one"
+        yield Problem("covers", reason, "pass ${{ run.period.date }} in its body")
     if spec.separate_streams and not any(part.runs_shell for part in spec.parts):
         reason = "separate_streams has an effect only on shell commands"
         yield Problem("separate_streams", reason, "remove it")
     if spec.keep_log and not any(part.hides_output for part in spec.parts):
         reason = "keep_log has an effect only with output: 0, because other logs are always stored"
         yield Problem("keep_log", reason, "remove it")
+
+
+def _reads_period(spec: JobSpec) -> bool:
+    return any(path[0] == "period" for path in run_values_read(spec))
 
 
 def repository_of(view: View, job: Job) -> Resource | None:

@@ -13,7 +13,7 @@ requirements:
 documentation: https://docs.ray.io/en/latest/cluster/running-applications/job-submission/rest.html
 variables:
   dashboard_url: {type: url, title: Ray dashboard, required: true, example: "http://ray-head.example.org:8265"}
-  entrypoint: {title: Command, description: "A shell command that Ray runs on its cluster. CHRONOS_DATE has the run's date.", required: true, example: python /srv/app/train.py}
+  entrypoint: {title: Command, description: "A shell command that Ray runs on its cluster. It gets the run's date and period as a command does.", required: true, example: python /srv/app/train.py}
   token: {type: secret, title: Access token, description: "For a cluster with token authentication.", example: "${secret:ray}"}
   timeout: {type: duration, title: Timeout, default: 12h, min: 1s}
   schedule: {type: cron, title: Schedule, default: "0 2 * * *"}
@@ -36,6 +36,8 @@ job:
           env_vars:
             CHRONOS_EXECUTION_ID: "${{ run.id }}"
             CHRONOS_DATE: "${{ has(run.period) ? run.period.date : run.date }}"
+            CHRONOS_PERIOD_START: "${{ has(run.period) ? run.period.start : '' }}"
+            CHRONOS_PERIOD_END: "${{ has(run.period) ? run.period.end : '' }}"
       status: GET /api/jobs/{remote_id}
       state_field: status
       ended: [SUCCEEDED, FAILED, STOPPED]

@@ -95,6 +95,13 @@ class HttpJob(Server):
     )
     """The headers of all requests, in addition to those that identify the run."""
 
+    @field_validator("url")
+    @classmethod
+    def _is_only_a_server(cls, url: str) -> str:
+        if "?" in url or "#" in url:  # as in an address that was copied from a browser
+            raise ValueError("cannot have a query or a fragment; remove all from the ? or # on")
+        return url
+
     @field_validator("token")
     @classmethod
     def _is_reference(cls, token: str) -> str:

@@ -107,6 +107,7 @@ class Site:
 
 @pytest.fixture(params=[RayApi, DatabricksApi])
 def site(request, monkeypatch):
+    monkeypatch.setattr(submission, "MISSING_S", 0.2)
     for name in ("CHECK_INTERVAL_S", "RETRY_DELAY_S", "REFUSED_S"):
         monkeypatch.setattr(reconciler, name, 0.05)
     monkeypatch.setattr(submission, "LOG_INTERVAL_S", 0.05)
@@ -330,7 +331,17 @@ def test_a_wrong_state_field_is_shown_and_the_job_is_still_stopped(site, monkeyp
     assert "the server did not confirm its end" in site.result().error
     wait_for(lambda: "has no state in phase; check state_field" in site.log())
     wait_for(lambda: site.job().result in ("STOPPED", "USER_CANCELED"))
-    site.api.faults["GET"] = [respond(404)]  # ends the attempts to stop it
+    site.api.jobs.clear()  # ends the attempts to stop it
+
+
+def test_a_brief_404_does_not_abandon_a_job(site, monkeypatch):
+    monkeypatch.setattr(submission, "MISSING_S", 60)
+    site.send()
+    job = site.job()
+    site.api.faults["GET"] = [respond(404)] * 8
+    wait_for(lambda: not site.api.faults["GET"])
+    job.result = site.success
+    assert (site.result().outcome, len(site.api.jobs)) == (AttemptOutcome.SUCCESS, 1)
 
 
 @only_databricks

@@ -39,6 +39,11 @@ from engine.model.targets.http_job import REMOTE_ID, SUBMISSION_ID, HttpJob
 ID_CHARS_MAX: Final = 500
 INTERNAL_ERRORS_MAX: Final = 3
 """How often a submission may get status 500 without creating a job, before the attempt fails."""
+MISSING_S: Final = 30.0
+"""How long a known job's status must be 404 before the job counts as deleted.
+
+A proxy may return that while it reloads, and a server may list a new job only after a moment.
+"""
 LOG_INTERVAL_S, LOG_INTERVAL_S_MAX = 1.0, 30.0
 LOG_INTERVAL_GROWTH: Final = 1.1
 LOG_BYTES_PER_SECOND: Final = 256 << 10
@@ -76,6 +81,7 @@ class Submission(RemoteWork):
         self._id: str | int = ""
         self._status = b""
         """The latest status response."""
+        self._missing_since_s: float | None = None
         self._internal_errors = 0
         self._is_cancel_accepted = self._is_log_complete = False
         self._log_problem = ""
@@ -95,7 +101,7 @@ class Submission(RemoteWork):
             if not (self.may_exist or execution.lease or execution.was_lost):
                 return False
             await self._submit(self.name)
-        elif not await self._has_status(self.name):
+        elif not await self._has_status(self.name, is_expected=bool(self.request.execution.lease)):
             return False
         self._announce("following")
         return True
@@ -110,7 +116,8 @@ class Submission(RemoteWork):
                 if refusal.reply.status_code in AUTH_FAILURE_CODES:  # its job may be running
                     raise
                 return False  # its job was deleted, or the server rejects every submission
-        if await self._has_status(self._id if self._options.id_field else name):
+        has_own_id = bool(self._options.id_field)
+        if await self._has_status(self._id if has_own_id else name, is_expected=has_own_id):
             is_running = not self._is_in_final_state
             has_succeeded = not is_running and self._result in self._options.succeeded
             if self.may_adopt(is_running=is_running, has_succeeded=has_succeeded):
@@ -152,8 +159,12 @@ class Submission(RemoteWork):
 
     # ---- state and result ------------------------------------------------------------------------
 
-    async def _has_status(self, remote_id: str | int) -> bool:
-        """Fetch the status of a job, and return whether the server knows that job."""
+    async def _has_status(self, remote_id: str | int, *, is_expected: bool = False) -> bool:
+        """Fetch the status of a job, and return whether the server knows that job.
+
+        Raises:
+            ConnectionError: the job `is_expected` to exist, and has only just gone missing.
+        """
         self._id = remote_id
         try:
             self._status = await self._client.call(
@@ -162,7 +173,13 @@ class Submission(RemoteWork):
         except Refusal as refusal:
             if refusal.reply.status_code != NOT_FOUND:
                 raise
+            now_s = asyncio.get_running_loop().time()
+            self._missing_since_s = self._missing_since_s or now_s
+            if is_expected and now_s - self._missing_since_s < MISSING_S:
+                raise ConnectionError(str(refusal)) from None
+            self._missing_since_s = None
             return False
+        self._missing_since_s = None
         return True
 
     def _with_id(self, line: str) -> str:
@@ -184,7 +201,7 @@ class Submission(RemoteWork):
         return self._status_text(self._options.result_field or self._options.state_field)
 
     async def has_ended(self, *, is_cached: bool) -> bool:
-        if not await self._has_status(self._id):
+        if not await self._has_status(self._id, is_expected=True):
             raise Vanished(f"the server no longer knows the remote job {self._id} (HTTP 404)")
         field = self._options.state_field
         if state := self._status_text(field)[:REASON_CHARS_MAX]:
