@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Final
+from urllib.parse import parse_qsl
 
 from msgspec import structs
 
 from engine.model.jobs.dependencies import Dependencies
-from engine.model.jobs.job import JobSpec
+from engine.model.jobs.job import VALUES_TAG, JobSpec
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.resource import Resource
 from engine.model.targets import is_login
@@ -23,6 +24,8 @@ _HARMLESS_JOB_FIELDS: Final = frozenset(
         # How long, how often and how many at once.
         *("timeout_us", "retry_policy", "guarantee", "repeatable", "pause_after_failures"),
         *("concurrency", "semaphores", "on_full"),
+        # What a template was filled in with has an effect only through the target.
+        "template_secrets",
         # How it is shown.
         *("description", "anomaly_sensitivity", "separate_streams", "written", "set_by_upgrade"),
     }
@@ -43,6 +46,7 @@ _HARMLESS_DEPENDENCY_FIELDS: Final = frozenset(
 _SOURCE_TAG_PREFIXES: Final = ("chronos-", "origin-")
 _SOURCE_TAGS: Final = ("origin", "user", "cron-variables")
 """The tags from which a template upgrade or a repeated import builds a job's next command."""
+_HARMLESS_TEMPLATE_VALUES: Final = frozenset({"schedule", "timezone", "covers", "timeout"})
 _KINDS_THAT_SELECT_BY_TAG: Final = ("placement", "plugin", "policy")
 """The resources that choose a job's region, change its request, or forbid it."""
 
@@ -89,6 +93,8 @@ def _guarded_values(spec: JobSpec) -> dict[str, Any]:
         for key, value in spec.tags.items()
         if key in _SOURCE_TAGS or key.startswith(_SOURCE_TAG_PREFIXES)
     }
+    template_values = dict(parse_qsl(values["tags"].pop(VALUES_TAG, ""), keep_blank_values=True))
+    values["template's values"] = _without(template_values, _HARMLESS_TEMPLATE_VALUES)
     if spec.target is not None:  # its address follows from the options, in each release's own way
         options = dict(spec.target.options)
         if spec.is_workflow:

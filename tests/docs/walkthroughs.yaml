@@ -197,7 +197,8 @@ scheduling/repairing-runs:
     --mark-done: --mark-done --yes
 scheduling/templates:
   setup: echo https://hooks.example.com/services/a/b/c > slack-url.txt
-  before: {template publish: "sed -i 's/^name: .*/name: shop/' shop.yaml"}
+  files: {"kind: template": shop.yaml}
+  skip: {template add-catalogue: needs a Git server}
 scheduling/triggers:
   setup: for name in invoice build clean-up import remind; do job default/$name; done
   settings: {scheduler: {watched_folders: [$PWD]}}

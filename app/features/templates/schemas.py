@@ -52,6 +52,7 @@ class TemplateVariable(ResponseModel):
     default: NotRequired[Any]
     """Default value. Without one, an optional variable is empty, 0 or false."""
     example: NotRequired[Any]
+    """A valid value. The form shows it, and the template's job is validated with it."""
     pattern: NotRequired[Annotated[str, Field(default="")]]
     """A regular expression that the whole value must match."""
     min: NotRequired[Annotated[int | str | None, Field(description=_BOUND)]]

@@ -126,6 +126,8 @@ def _dispatch_in_image(
         raise InvalidDocument([Problem("image", reason, "remove it")])
     # A variable that was left empty, such as the worker's labels, sets no option.
     options = {name: value for name, value in command.items() if value not in ("", {})}
+    # A machine's search path would hide the image's own programs, such as the Python of conda.
+    options["env"] = {name: text for name, text in command.get("env", {}).items() if name != "PATH"}
     protocol, options = target_in_image(options, document)
     return {"type": protocol, protocol: options}
 

@@ -11946,6 +11946,7 @@ class TemplateVariable(TypedDict):
     default: NotRequired[Any]
     """Default value. Without one, an optional variable is empty, 0 or false."""
     example: NotRequired[Any]
+    """A valid value. The form shows it, and the template's job is validated with it."""
     pattern: NotRequired[str]
     """A regular expression that the whole value must match."""
     min: NotRequired[int | str | None]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -328,13 +328,35 @@ def _fields_with_problems(errors: _ProblemCollector) -> set[str]:
 
 def _check_job(template: Template, errors: _ProblemCollector) -> None:
     """Parse a template's job with sample values, so that mistakes in it are found early."""
+    samples = sample_values(template)
+    problems = _job_problems(template, samples)
+    if problems and _job_problems(template, samples | _samples_for_commands(template)):
+        for problem in problems:
+            errors.add(f"job.{problem.field}", problem.reason, problem.hint)
+
+
+def _job_problems(template: Template, values: Mapping[str, Any]) -> Sequence[Problem]:
     try:
-        parse_job(render_template(template, sample_values(template)))
+        parse_job(render_template(template, values))
     except CelUnavailable:
         pass  # reported when the template is installed, so that the catalog still loads
     except InvalidDocument as error:
-        for problem in error.problems:
-            errors.add(f"job.{problem.field}", problem.reason, problem.hint)
+        return error.problems
+    return ()
+
+
+def _samples_for_commands(template: Template) -> dict[str, str]:
+    """Return the samples that a command needs: references as secrets, and pairs as labels."""
+    names = [variable.name for variable in template.variables]
+    labels = {name for path, name in placeholders(template.job, names) if path.endswith(".labels")}
+    samples = {}
+    for variable in template.variables:
+        has_sample = variable.example is not None or variable.default is not None
+        if variable.type is VariableType.SECRET and not has_sample:
+            samples[variable.name] = "${secret:x}"
+        elif variable.name in labels and not has_sample:
+            samples[variable.name] = "host=x"
+    return samples
 
 
 def sample_values(template: Template) -> dict[str, Any]:

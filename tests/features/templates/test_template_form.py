@@ -9,6 +9,7 @@ from app.features.templates.instances import job_from_template
 from app.features.templates.marketplace import built_in, by_name
 from app.features.templates.template_form import fill_template, template_form
 from engine.core.errors import InvalidDocument
+from engine.guard.command_edits import changed_command_field
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.templates.template_document import sample_values, validate_template_values
 from tests.kit.jobs import known
@@ -203,6 +204,7 @@ def test_two_lines_move_a_templates_command_into_an_image(engine):
     spec, _ = parse_job(fill_template(index, document, None, Defaults())[0])
     assert (spec.protocol, spec.target.options["image"]) == (engine, "python:3.12-slim")
     assert spec.target.options["env"]["SCRIPT"] == "extract.py"
+    assert "PATH" not in spec.target.options["env"]
     assert template_form(index, known("job_a", spec), Defaults()) == document
 
 
@@ -229,3 +231,34 @@ def test_own_inputs_are_added_to_those_of_the_template():
     document = {"name": "a", **reference, "inputs": [{"name": "note", "default": ""}]}
     spec, _ = parse_job(fill_template(by_name(built_in()), document, None, Defaults())[0])
     assert {each.name for each in spec.inputs} == {"accept_change", "note"}
+
+
+def test_a_job_api_that_would_miss_its_period_or_its_server_says_so(apply):
+    apply({"kind": "secret", "name": "token", "value": TOKEN})
+    values = {"workspace_url": URL, "token": "${secret:token}", "job_number": 1}
+    spark = job(template="data-pipeline/databricks-job-run", version="2.0.0", values=values)
+    assert "does not name the period" in apply(spark | {"covers": "day"})
+    copied = spark | {"values": values | {"workspace_url": f"{URL}/?o=1"}}
+    assert "cannot have a query" in apply(copied, code=1)
+    values = {"dashboard_url": URL, "entrypoint": "true"}
+    ray = job(name="ray", template="data-pipeline/ray-job", values=values, covers="day")
+    assert "does not name the period" not in apply(ray)
+
+
+def test_a_command_template_needs_no_examples(apply):
+    variables = {"labels": {"required": True}, "token": {"type": "secret"}}
+    command = {"run": "true", "labels": "{{labels}}", "env": {"TOKEN": "{{token}}"}}
+    apply(template(variables=variables, job={"schedule": "@daily", "command": command}))
+
+
+@pytest.mark.parametrize(
+    ("values", "is_harmless"),
+    [({"schedule": "0 7 * * *", "timeout": "2h"}, True), ({"directory": "/tmp"}, False)],
+)
+def test_only_values_that_change_a_command_need_its_permission(values, is_harmless):
+    def spec_with(edit):
+        values = {"source": "/srv", "directory": "/var/backups"} | edit
+        document = {"template": "backup/tar-archive", "version": "3.0.0", "values": values}
+        return parse_job(fill_template(by_name(built_in()), document, None, Defaults())[0])[0]
+
+    assert (changed_command_field(spec_with({}), spec_with(values)) == "") is is_harmless
