@@ -70,8 +70,11 @@ def unreported_goals(
         if old.detector == MISSING_METRIC and old.metric not in reported
     }
     for name, old in earlier.items():
+        # A score of 0 marks the anomalies of this function, as opposed to a metric that has
+        # stopped.
         if name not in names and old.score == 0 and old.state is not FindingState.RESOLVED:
             yield resolved(old, "the goal was removed")
+    # A failed or imported run may lack the metric for other reasons.
     is_own_success = len(runs) and runs.succeeded[-1] and runs.version[-1] > 0
     for name in sorted(names) if is_own_success else ():
         at_us = int(runs.at_us[-1])

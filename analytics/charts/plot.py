@@ -114,14 +114,15 @@ def plot(chart: Chart, height: int = 260) -> Figure:
 
 def is_horizontal(chart: Chart) -> bool:
     """Return whether a chart has bars for names that would not fit beside each other."""
-    return (
-        chart.axis == "category"
-        and (chart.shape == "grouped_bars" or (chart.shape == "bars" and not chart.faint))
-        and not (chart.edges or chart.annotations or chart.bands or chart.dots)
-        and 1 < len(chart.labels) <= NAMES_MAX
-        and any(label[:1].isalpha() and len(label) > len("Mon") for label in chart.labels)
-        and len(chart.labels) * max(map(len, chart.labels)) > UPRIGHT_CHARACTERS_MAX
-    )
+    has_only_bars = chart.shape == "grouped_bars" or (chart.shape == "bars" and not chart.faint)
+    has_overlays = chart.edges or chart.annotations or chart.bands or chart.dots
+    if chart.axis != "category" or not has_only_bars or has_overlays:
+        return False
+    if not 1 < len(chart.labels) <= NAMES_MAX:
+        return False
+    # Weekdays and numbers have a natural order, and read best from left to right.
+    has_names = any(label[:1].isalpha() and len(label) > len("Mon") for label in chart.labels)
+    return has_names and len(chart.labels) * max(map(len, chart.labels)) > UPRIGHT_CHARACTERS_MAX
 
 
 def _turn_sideways(figure: Figure, rows: int) -> None:

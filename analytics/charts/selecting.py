@@ -76,6 +76,7 @@ def outline(chart: Chart, selection: Selection) -> Figure:
         x = span(chart.labels, selection.get("hours") or selection.get("weeks"))
         y = span([*chart.series], selection.get("groups"))
     elif chart.edges and (ends := selection.get("value")):
+        # A histogram's axis counts bins, so the selected values become the bins that hold them.
         x = [bisect_right(chart.edges, ends[0]) - 1.5, bisect_right(chart.edges, ends[1]) - 0.5]
     elif is_horizontal(chart):
         y = span(chart.labels, selection.get("groups"))
@@ -86,6 +87,7 @@ def outline(chart: Chart, selection: Selection) -> Figure:
         "fillcolor": translucent(ACCENT, 0.08),
         "line": {"color": ACCENT, "width": 1.5, "dash": "dash"},
     }
+    # On an axis without a selection, the shape spans the whole plot.
     for axis, (start, end) in (("x", x or (0, 1)), ("y", y or (0, 1))):
         shape |= {f"{axis}0": start, f"{axis}1": end}
     return shape | {"xref": "x" if x else "paper", "yref": "y" if y else "paper"}

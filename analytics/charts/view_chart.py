@@ -71,6 +71,7 @@ class ViewChart(NamedTuple):
 def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
     """Draw a view that names its jobs by their IDs. Without runs, the chart has no labels."""
     measure = view_measure(view)
+    # Groups along an axis can be more numerous than groups that each need a colour.
     groups_max = CATEGORIES_MAX if view.kind in ("bars", "heatmap") else SERIES_MAX
     groups_max = view.top or groups_max
     points = Aggregator(run, points_sql(view, period), measure, grouping_of(view), groups_max)

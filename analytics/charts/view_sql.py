@@ -138,6 +138,7 @@ def points_sql(view: RunView, period: Period, *more_columns: str) -> str:
     since_us = period.previous_us if view.previous else period.since_us
     time, is_previous = period.position_sql("completed_at"), "false"
     if view.previous:
+        # The previous period's runs are moved forward, so that they are drawn over this period's.
         shift = period.position(period.since_us) - period.position(since_us)
         is_previous = f"completed_at < '{rfc3339(period.since_us)}'"
         time += f" + to_microseconds(if(is_previous, {shift // timedelta.resolution}, 0))"
@@ -150,6 +151,7 @@ def points_sql(view: RunView, period: Period, *more_columns: str) -> str:
         f"{grouping_sql(by) if by else quote_literal('')} AS series",
         *more_columns,
     ]
+    # Names, steps, costs and metrics are joined only if the view uses them.
     source = "named_runs" if by == "job" or more_columns else "runs"
     if any(map(is_step, view.jobs)):
         source = f"(FROM {source} UNION ALL FROM step_runs)"

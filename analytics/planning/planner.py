@@ -46,9 +46,11 @@ def plan_night(night: Night) -> NightPlan:
     unchanged = replace(unchanged, queued=_queued_jobs(timely))
     modelled = _with_queues(timely, unchanged)
     plan = _solve(night, modelled, unchanged, SLOW_QUANTILES[0])
+    # If the plan does badly in the replay of past nights, plan again with longer durations.
     for quantile in SLOW_QUANTILES[1:]:
         if plan.conflicts or not (plan.nights_above or _worse_deadlines(plan)):
             break
+        # No plan fits those durations, so the previous one stands.
         if (safer := _solve(night, modelled, unchanged, quantile)).conflicts:
             break
         plan = safer

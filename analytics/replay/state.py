@@ -110,6 +110,7 @@ def evolve(state: State, step: Step) -> State:
     match step.kind:
         case "schedule":
             changes["trigger"] = _text(detail.get("trigger")) or state.trigger
+            # Only the first attempt says how late the run started.
             if state.late_ms is None:
                 changes["late_ms"] = max(0.0, -step.offset_ms)
         case "prepare":

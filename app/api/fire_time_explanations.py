@@ -221,15 +221,15 @@ def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
     by_schedule = [
         row for row in case.decided if row.trigger == "schedule" and _covers_moment(case, row)
     ]
+    # A backfill is mentioned, but the verdict is about what the schedule did at the time.
     for run in by_backfill:
         case.facts.append(Fact(run.completed_us, f"run by a backfill: {run.status}"))
     if not by_schedule:
         return None
     decision = by_schedule[0]
     case.facts.append(Fact(decision.completed_us, f"recorded as {decision.status}"))
-    if decision.status == Status.SKIPPED or (
-        decision.status == Status.FAILED and not decision.attempts
-    ):
+    failed_before_start = decision.status == Status.FAILED and not decision.attempts
+    if decision.status == Status.SKIPPED or failed_before_start:
         message = f"Did not run: {decision.reason}"
         if decision.fires > 1:
             span = f"{rfc3339(decision.scheduled_us)} to {rfc3339(decision.until_us)}"
@@ -322,6 +322,7 @@ def _explain_not_scheduled(case: _Evidence) -> FireTimeExplanation | None:
     if not then.config.get("enabled"):
         return case.explanation(Verdict.DISABLED, f"{no_run}: the job was disabled {since}")
     if case.schedule is not None and case.schedule.next_after(case.at_us - 1) != case.at_us:
+        # The schedule has no fire time here. It may have had one that was moved, closed or cut off.
         if _was_moved(case, then):
             message = f"{no_run} then: a trial or a move gave this run another time"
             return case.explanation(Verdict.NO_FIRE_TIME, message)
@@ -401,6 +402,7 @@ def _explain_unrecorded(case: _Evidence) -> FireTimeExplanation:
     """Explain a past fire time for which no decision is recorded."""
     job, next_us = case.view.job(case.job_id), case.view.next_us(case.job_id)
     if job is not None and next_us is not None and next_us <= case.at_us:
+        # The job has not reached this fire time yet, so say what holds it up.
         if elsewhere := case.view.run_elsewhere(job):
             return case.explanation(Verdict.SKIPPED, f"Does not run in this cluster: {elsewhere}")
         pause = case.view.pause_at(job, case.at_us)
@@ -416,6 +418,7 @@ def _explain_unrecorded(case: _Evidence) -> FireTimeExplanation:
         leader = case.view.leader_node or "nobody"
         message = f"Not decided yet: the leader ({leader}) has only reached {rfc3339(next_us)}"
         return case.explanation(Verdict.UNDECIDED, message)
+    # The job is past this fire time. An edit may have removed it before it was decided.
     following = case.following
     if following is not None and _removed_fire_time(case, following):
         gap = format_duration(following.at_us - case.at_us)

@@ -32,6 +32,7 @@ def command_warnings(
     program = words[0] if words and _PLAIN_WORD.fullmatch(words[0]) else ""
     if program in _SHELL_WORDS:
         return
+    # The program or its first argument, as in `python etl.py`, may be relative to this folder.
     relative = (word for word in words[:2] if not word.startswith(("/", "-")))
     if not directory and any(
         word.startswith(("./", "../")) or os.path.isfile(word) for word in relative

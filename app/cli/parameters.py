@@ -51,6 +51,7 @@ class _Converter:
 
 def _convert(value: Any, annotation: Any, info: Any) -> Any:
     """Return a value as the annotated type, or None if Typer must convert it."""
+    # Only the usual, valid values are converted here, so that Typer need not be imported.
     if info.parser is not None:
         is_omitted_time = value == "" and info.metavar in ("TIME", "DATE")
         return value if is_omitted_time else None

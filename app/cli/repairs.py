@@ -104,6 +104,7 @@ def _plan_lines(plan: types.RepairDetail, request: types.RepairRequest) -> list[
             )
     if left_out:
         lines += ["", "Left out:", *work_table(left_out[:SHOWN_MAX], "reason"), *_omitted(left_out)]
+    # The advice is about the first obstacle: work that needs --force also blocks its dependents.
     codes = {work["code"] for work in left_out}
     if "blocked" in codes and "needs_force" not in codes:
         lines.append(
@@ -158,10 +159,12 @@ def follow_repair(
                 )
             )
             line = f"{item['date']}  {local_time(item['scheduled_time'])}  {item['job']}  {details}"
+            # Waiting for another item that is running is ordinary, and is not printed.
             is_held = item["reason"] and (item["execution_id"] or "running" not in data["counts"])
             if line not in printed and (is_held or item["state"] not in _UNFINISHED):
                 printed.add(line)
                 typer.echo(line)
         if data["ended_at"] or time.monotonic() >= deadline:
             return data
+        # A large repair's document is expensive, so it is requested less often.
         time.sleep(POLL_S * (1 + data["total"] / 1_000))

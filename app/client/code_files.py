@@ -139,6 +139,7 @@ def _walk(
         name = entry.path.removeprefix(os.path.join(root, ""))
         if entry.name in _NEVER_PACKED:
             continue
+        # A virtual environment is recognized by its files, whatever its folder is called.
         if is_folder and any(os.path.exists(path / marker) for marker in _ENVIRONMENT_MARKERS):
             continue
         ending = "/" if is_folder else ""

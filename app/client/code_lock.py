@@ -217,11 +217,9 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
         return Declaration(
             "requirements.txt", _requirements(folder, "requirements.txt"), (), python
         )
-    if (
-        tools.get("poetry", {}).get("dependencies")
-        or "environment.yml" in names
-        or "Pipfile" in names
-    ):
+    # Ignoring another tool's declaration would let the job fail at its first import.
+    uses_poetry = tools.get("poetry", {}).get("dependencies")
+    if uses_poetry or "environment.yml" in names or "Pipfile" in names:
         reason = "only uv.lock, pyproject.toml's [project] and requirements.txt declare packages"
         hint = "export them to requirements.txt; an empty one uses no packages"
         raise InvalidDocument([Problem("code", reason, hint)])

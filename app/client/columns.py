@@ -348,6 +348,7 @@ def _assumptions(chosen: Mapping[str, str]) -> list[str]:
             f"in Airflow 2, {scheduled!r} is the start of the data interval, so runs appear late "
             "by one interval; also export data_interval_end"
         )
+    # Some files have a date column beside two columns that hold only times of day.
     has_one_date = ("started_date" in chosen) != ("completed_date" in chosen)
     if has_one_date and has_times and duration is None:
         notes.append(
@@ -518,6 +519,7 @@ def _check_whole(chosen: Mapping[str, str], columns: Sequence[str], job: str) ->
     ):
         hint = "--map COLUMN=completed_at, or started_at and duration_s"
         reason = f"no column contains the run's end time: {available}"
+        # The column may be there, and go unrecognized only because of its unit or its time zone.
         for column in columns:
             name, bracket, _ = column.replace("[", "(").partition("(")
             is_duration = bracket and plain(name) in _DURATION_NAMES

@@ -156,6 +156,7 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         is_alias, mark = isinstance(event, yaml.events.AliasEvent), event and event.start_mark
         if is_alias and not self.allows_aliases:
             raise _AmbiguousYamlError("an alias is not allowed", mark)
+        # YAML can change a command that is not quoted, for example by cutting it at a #.
         is_command = isinstance(index, ScalarNode) and index.value in _COMMAND_KEYS
         if is_command and self._changed_commands is not None:
             self._changed_commands += _command_changes(event, self._lines)
@@ -165,6 +166,7 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         if not is_alias:
             self._sizes[id(node)] = 1 + sum(map(self._size, _child_nodes(node)))
             return node
+        # A node's size is known only once it is complete, so this alias is inside its own anchor.
         if id(node) not in self._sizes:
             raise _AmbiguousYamlError("the value of an alias contains itself", mark)
         self._copies += self._sizes[id(node)]

@@ -107,12 +107,14 @@ class _Compiler:
             if each in steps and steps[each].options.get("each"):
                 hint = "add a step that collects its values, and fan out over that"
                 self._refuse(step, f"{each} is a fan-out itself", hint)
+            # A fan-out's first parameter receives the entry, and names no step.
             parameters, named = parameters[1:], [each, *named]
         for name in named:
             if not isinstance(name, str) or name not in steps:
                 self._refuse(step, f"{name} is not a step", one_of(name, steps))
         known = [*steps, *self._options.get("inputs", ())]
         for name in parameters:
+            # A parameter with a default value needs no source.
             if name not in (*known, *RUN_PARAMETERS) and not step.parameters[name]:
                 reason = f"the parameter {name} of {step.name} names no step and no input"
                 self._refuse(step, reason, one_of(name, [*known, *RUN_PARAMETERS]))

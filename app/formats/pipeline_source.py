@@ -137,6 +137,8 @@ class _Reader:
             if (pipeline := self._pipeline_of(target)) is None:
                 is_below_other = True
                 continue
+            # Decorators apply from the bottom up, so `.step` would register the undecorated
+            # function.
             if is_below_other:
                 reason = f"a run would skip the decorators above .step of {name}"
                 refuse(self._file, line, reason, "put .step first")
@@ -145,6 +147,7 @@ class _Reader:
                 refuse(self._file, line, f"the step {name} is defined twice", "rename one")
             if arguments.vararg or arguments.kwarg or arguments.posonlyargs or (call and call.args):
                 refuse(self._file, line, f"{name} has unnamed parameters or settings", "name each")
+            # Each parameter is mapped to whether it has a default value.
             required = len(arguments.args) - len(arguments.defaults)
             parameters = {each.arg: index >= required for index, each in enumerate(arguments.args)}
             for each, default in zip(arguments.kwonlyargs, arguments.kw_defaults, strict=True):
@@ -178,6 +181,7 @@ class _Reader:
             return self._literal(self._constants[node.id], may_be_constant=False)
         if isinstance(node, ast.List | ast.Tuple):
             return [self._literal(each, may_be_constant=may_be_constant) for each in node.elts]
+        # A key of None stands for `**other`, which is not a literal.
         if isinstance(node, ast.Dict) and None not in node.keys:
             keys, values = (
                 [self._literal(each, may_be_constant=may_be_constant) for each in part if each]

@@ -266,6 +266,7 @@ def _written(text: str, how: Spelling) -> datetime:
             )
         raise Unreadable(f"{shown(text)} is not a time", _TIME_HINT)
     parts = match.groupdict()
+    # A date such as 03/04/2027 does not say whether the day or the month comes first.
     if parts.get("sign"):
         day, month = _ordered(int(parts["first"]), int(parts["second_"]), parts["sign"], text, how)
     else:

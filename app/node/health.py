@@ -59,6 +59,7 @@ class HealthProblem:
 def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     """Return the most serious problem that stops a node from serving, or None if healthy."""
     status = raft.status()
+    # The node's own problems come first, because they would also explain a missing leader.
     if raft.disk_failed:
         reason = f"{node_id} cannot write to its disk: {raft.error}"
         cure = "free up space or repair the disk"
@@ -97,6 +98,7 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     if status.obstacle:
         reason, _, hint = status.obstacle.partition(": ")
         return HealthProblem("NO_LEADER", f"{node_id} {reason}", hint, AlarmCode.NODE_EXCLUDED)
+    # A new member looks like one that lost its data, except that it is not a voter yet.
     if status.rejoining and not status.is_voter:
         reason = f"{node_id} is joining the cluster"
         hint = "wait for it to catch up, and check that the nodes reach each other's Raft address"

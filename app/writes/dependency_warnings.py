@@ -35,6 +35,8 @@ def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterato
     if (fire_us := fires.next_after(view.now_us)) is None:
         return
     if times := needed_times(unsaved_job(spec), fire_us, 0, unsaved_job(upstream)):
+        # The jobs are matched by period. The upstream job may finish it after this one has given
+        # up.
         wait_us = (upstream_fires.last_before(times[1]) or 0) - fire_us
         if spec.dependencies and wait_us >= spec.dependencies.timeout_us - HOUR_US > 0:
             reason = f"{upstream.name} finishes a period {format_duration(wait_us)} after it is due"
@@ -42,6 +44,7 @@ def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterato
         return
     if spec.follows_upstream:
         return
+    # From here on, the job simply uses the upstream job's latest run, which may be the wrong one.
     if upstream.covers and upstream.covers.lag and not spec.covers:
         reason = f"{upstream.name} covers {upstream.covers}, but this job has its fire time's date"
         yield Problem("covers", reason, "set covers too, or remove its schedule")
@@ -64,6 +67,7 @@ def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterato
     is_as_frequent = (
         fires.count(before_us, after_us) == upstream_fires.count(fire_us, following_us) == 1
     )
+    # For example, a job at 01:50 that depends on one at 02:00 gets yesterday's run.
     if is_as_frequent and 4 * (after_us - fire_us) < after_us - before_us:
         reason = (
             f"{upstream.name} is due {format_duration(after_us - fire_us)} after this job, "

@@ -373,6 +373,7 @@ class Executions:
                     f"chronosctl repair {job.namespace}/{job.name} --downstream"
                 )
             return structs.replace(command, was_done=was_done)
+        # The run repeats nothing, so it is a manual one. The user may take it for a repair.
         manual = self._context(job, command).with_inputs(command.inputs)
         if job.spec.covers and job.spec.has_schedule:
             day = job.dates.date_of(manual.fire_us)

@@ -27,6 +27,7 @@ def why_cannot_run(view: View, spec: JobSpec, node: Machine | None) -> str:
         refusal = node.refusal(spec.target.options) if node else ""
         return refusal and f"this node {refusal}, or give the job the host of a worker"
     workers = [worker for worker in view.workers() if worker.serves(spec) and not worker.is_lost]
+    # Any of these workers may get the run, so one that would refuse it is enough.
     for worker in workers:
         if not worker.machine:
             return f"the worker {worker.name} has not described its machine; upgrade and restart it"
@@ -67,6 +68,7 @@ def surprising_fields(
     """Yield a warning for each field that is ignored, or whose absence may surprise the user."""
     yield from _fields_without_effect(document, spec)
     if stored is None:
+        # A new job in the long form has the API's defaults: a short timeout, and disabled.
         if spec.protocol == "command" and {"timeout", "command"}.isdisjoint(document):
             reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
             hint = "set timeout, or write command: in place of dispatch: to get cron's defaults"
@@ -80,6 +82,7 @@ def surprising_fields(
         yield Problem("schedule_seed", reason, "remove it, or delete the job and create it again")
     if not (stored.enabled or "enabled" in document or SHORT_FIELDS.isdisjoint(document)):
         yield Problem("enabled", "the job stays disabled", "write enabled: true to change that")
+    # A document replaces the job, so it silently drops the fields that an import has set.
     for name in ("as_cron", "mail_output"):
         if getattr(stored.spec, name) and not getattr(spec, name) and name not in document:
             yield Problem(name, f"the job loses {name}", "add that field to keep it")

@@ -278,6 +278,7 @@ class Jobs:
             holders = self._secret_holders(actor, job, document, secrets)
 
         def edit() -> UpdateJob:
+            # This is called again after a conflict, so it must read the job anew.
             present = known_job(self._view, job.id)
             if not dry_run:
                 self._parser.warn_about_other_jobs([spec])
@@ -307,6 +308,7 @@ class Jobs:
             changes = changed_followers(self._view, present, spec)
             keeps_periods = is_move and bool(present.spec.covers and spec.covers)
             check_lost_days(self._view, changes, actor, keeps_periods=keeps_periods)
+            # Dependents that name this job, or follow its schedule, change in the same log entry.
             derived = tuple(
                 self._edits.derived_edit(dependent, new, is_move=is_move)
                 for dependent, new in with_renamed_dependents(self._view, present, spec, changes)

@@ -187,6 +187,7 @@ def _describe_next_period(
     )
     hint = "it continues where the latest run ended" if latest else "it is the job's first"
     if latest and period and latest.end_us != period.start_us:
+        # The old and the new periods do not meet, as after a change of the time zone.
         first, last = (_local(job.spec, at) for at in sorted((latest.end_us, period.start_us)))
         effect = "gets no run" if latest.end_us < period.start_us else "is covered twice"
         hint = f"the time from {first:%Y-%m-%d %H:%M} to {last:%Y-%m-%d %H:%M} {effect}"

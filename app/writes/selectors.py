@@ -150,11 +150,13 @@ def _may_omit_namespaces(
     is_default = key_of(rule.kind, rule.namespace, rule.name) == DEFAULT_RULE
     if is_default and (before is None or _is_unlimited(before)):
         return True
+    # A rule that an earlier release stored without `namespaces` keeps what it covers.
     if before and _is_unlimited(before) and _has_selectors(before):
         return True
     permission = "rule:update" if before else "rule:create"
     if spec.is_cluster_wide:
         return _has_everywhere(actor, permission, "execution:read")
+    # The caller needs the permission only in the namespaces that this edit adds.
     earlier = before.named_namespaces if before and not before.namespaces else set()
     writable = access_of(actor).namespaces_with(permission)
     return all(name in writable for name in spec.named_namespaces - earlier - {rule.namespace})

@@ -44,9 +44,11 @@ class TimedEdits:
             return self._as_move(command, job)
         is_being_disabled = job.enabled and not command.enabled
         keeps_dates = (job.spec.timezone, job.spec.covers) == (spec.timezone, spec.covers)
+        # Disabling a job loses no day, unless the same edit changes how its days are dated.
         if is_being_disabled and keeps_dates:
             return command
         handover = self._fires.schedule_handover(job, spec, is_move=is_move)
+        # A disabled job has no pending fire time, so it starts from the one that the edit computed.
         if handover and not job.enabled:
             handover = structs.replace(handover, next_us=command.next_us)
         if handover is None or is_being_disabled:

@@ -106,6 +106,7 @@ def _checked_members(file: BinaryIO) -> dict[str, Member]:
     with tarfile.open(fileobj=file, mode="r:", encoding="utf-8") as archive:
         for header in archive:
             name, total = header.name, total + header.size
+            # A link could lead out of the folder, and a sparse file could exceed the size limit.
             if header.type != tarfile.REGTYPE or header.issparse():
                 raise ValueError(f"{name[:100]!r} is not a regular file")
             if problem := name_problem(name) or (name in members and "it appears twice"):
@@ -117,6 +118,7 @@ def _checked_members(file: BinaryIO) -> dict[str, Member]:
             for limit, amount in ((limits.CODE_FILES, len(members)), (limits.CODE_SIZE, total)):
                 if amount > limit.maximum:
                     raise ValueError(f"it {limit.reason}")
+        # `tarfile` takes a truncated or damaged header for the end, so the end marker is checked.
         file.seek(archive.offset)
         if file.read(tarfile.BLOCKSIZE) != bytes(tarfile.BLOCKSIZE):
             raise ValueError("its end is missing or damaged")

@@ -60,8 +60,10 @@ def _of_jobs(key: str, job: JobId) -> IncidentIdentity | None:
     if topic is None:
         return None
     rule = words.pop(0) if topic in _RULE_TOPICS and words else ""
+    # Cost alerts used the prefix of budgets, and their subject may contain colons.
     if topic is Topic.BUDGET and len(words) > 1 and words[0] == "cost":
         return IncidentIdentity(topic=Topic.COST, rule=rule, subject=key.split(":", 3)[3])
+    # In these topics, a hash at the end of the key identifies the error.
     has_fingerprint = topic in _FINGERPRINT_TOPICS and words and re.fullmatch(_HASH, words[-1])
     fingerprint = words.pop() if has_fingerprint else ""
     return IncidentIdentity(

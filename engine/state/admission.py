@@ -61,17 +61,14 @@ _REFUSALS: Final = (Reason.RESIDENCY, Reason.TOO_LATE)
 def slots_to_start_at_once(state: State, job: Job, fire_us: Instant) -> tuple[str, ...] | None:
     """Return the slots with which a fire time starts at once, or None if it needs a full check."""
     spec = job.spec
-    if (
-        spec.window_us
-        or spec.dependencies
-        or spec.semaphores
-        or spec.has_expressions
-        or spec.inputs
-        or job.needs_review
-        or (job.id in state.open_by_job and spec.concurrency is not _ALLOW)
-        or (spec.target is not None and (spec.is_workflow or spec.labels))
-        or (state.pauses and _is_paused_since(state, job, fire_us))
-    ):
+    may_wait = spec.window_us or spec.dependencies or spec.semaphores or job.needs_review
+    needs_values = spec.has_expressions or spec.inputs
+    meets_open_run = job.id in state.open_by_job and spec.concurrency is not _ALLOW
+    leaves_dispatcher = spec.target is not None and (spec.is_workflow or spec.labels)
+    if may_wait or needs_values or meets_open_run or leaves_dispatcher:
+        return None
+    # Most clusters have no pause, and every fire time passes through here.
+    if state.pauses and _is_paused_since(state, job, fire_us):
         return None
     if spec.namespace not in state.shares.quotas:
         return ()

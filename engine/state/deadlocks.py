@@ -90,6 +90,7 @@ def _wait_graph(state: State) -> WaitGraph:
         groups: list[list[Vertex]] = []
         execution = state.executions.get(vertex)
         if execution is None:
+            # The vertex is a semaphore, which has room again when any holder ends.
             groups = [[*holders]] if (holders := state.shares.holders.get(vertex)) else []
         elif execution.after:
             groups = [[*group] for group in awaited_runs(state, execution)]
@@ -98,6 +99,7 @@ def _wait_graph(state: State) -> WaitGraph:
         elif execution.is_queued:
             groups = [[key] for key in runs_ahead(state, execution)]
         elif execution.status is Status.RUNNING and vertex in state.flows:
+            # A workflow run waits for every open step, and for those that cannot start yet.
             groups = [[key] for key in state.flows[vertex].executions]
             for step in blocked_steps(state, execution):
                 graph[Part(vertex, step.node)] = [[key] for key in step.blockers]

@@ -111,8 +111,18 @@ def _needs_repair(work: WorkRecord) -> bool:
 def _left_by_success(
     state: State, run: Execution, work: WorkRecord, losses: list[WorkRecord]
 ) -> list[WorkRecord]:
-    """Return the losses that still count after a success of other work."""
-    if run.is_repeat and not run.started_us:  # a mark shows nothing about other work
+    """Return the losses that still count after a success of other work.
+
+    | The success is | Losses that remain |
+    | --- | --- |
+    | a mark by a user, which ran nothing | all |
+    | the last run of a job that then deletes itself | lost fire times and events |
+    | the repair of one fire time or event | the other lost fire times and events |
+    | a manual run that does not count as a recovery | lost fire times and events |
+    | any other run, such as the next night's | those that were due after it |
+    """
+    is_mark = run.is_repeat and not run.started_us
+    if is_mark:
         return losses
     # A job that deleted itself could not be repaired.
     will_delete = state.jobs[run.job_id].spec.after_last_run is AfterLastRun.DELETE

@@ -113,8 +113,11 @@ def jobs_due_at_boot(state: State, worker: Worker, earlier: Worker | None) -> tu
     if not (machine := worker.machine):
         return ()
     previous = earlier.machine.boot_id if earlier and earlier.machine else machine.previous_boot_id
-    if previous in ("", machine.boot_id):
+    # Neither a worker's first start nor a restart of its process is a boot of the machine.
+    has_booted = previous not in ("", machine.boot_id)
+    if not has_booted:
         return ()
+    # Another worker on this machine has registered since the boot, and started the jobs it serves.
     neighbours = [
         other
         for other in state.workers.known.values()

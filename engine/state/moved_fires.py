@@ -82,8 +82,15 @@ def ended_spans(
     decided_us: Instant,
     pinned: Pins,
 ) -> tuple[ScheduleSpan, ...]:
-    """Return a job's spans as its past, once the schedule of `spec` takes over from them."""
+    """Return a job's spans as its past, once the schedule of `spec` takes over from them.
+
+    | The job | The old schedule applies until |
+    | --- | --- |
+    | has no calendar, or skips closed days | a time at which no run is repeated or lost |
+    | postpones the runs of closed days | the next midnight that no closure touches |
+    """
     zone = find_zone(spec.timezone)
+    # A pinned fire time is decided too, even if it is still ahead.
     settled_us = max([decided_us, *(original for original, _ in pinned)])
     if closures is None or spec.on_closed is ClosedRule.SKIP:
         old, new = spliced_fires(spec, key, None, spans), spec.fires(key, None)
@@ -92,6 +99,7 @@ def ended_spans(
         until_us = _open_midnight(closures, zone, settled_us) - 1
     ends = [*(min(span.until_us, until_us) for span in spans[:-1]), until_us]
     ended = [structs.replace(span, until_us=end) for span, end in zip(spans, ends, strict=True)]
+    # Older spans are dropped, except those that a postponed run may still come from.
     current = sum(span.until_us > decided_us - _SEARCHED_DAYS * DAY_US for span in ended)
     return tuple(ended[-max(PAST_MAX, current) :])
 

@@ -61,6 +61,7 @@ def _separated(whole: WorkRecord, event: FiresSkipped) -> list[WorkRecord]:
 def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> None:
     """Record a run that has ended. `is_injected` keeps it from changing its job's health."""
     if not state.records_work:
+        # Nodes of an earlier release are still members, so their form of the state is kept.
         fates.note_end(state, event)
         losses.record_end(state, event, is_injected=is_injected)
         return
@@ -70,6 +71,7 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
     is_usual = (
         event.status is _SUCCESS and run.context is UNSET and not (run.backfill or is_injected)
     )
+    # Most runs are plain successes of a job without losses or dependents, which need no record.
     if is_usual and run.job_id not in ledger.losses and run.job_id not in ledger.timelines:
         state.last_runs[run.job_id] = LastRun(run.scheduled_us, _SUCCESS)
     else:
@@ -117,8 +119,10 @@ def _result(state: State, event: ExecutionEnded) -> WorkRecord:
     run, job = event.execution, state.jobs[event.execution.job_id]
     work = open_work(run)
     before = state.work.records.get(work.key, work)
+    # A disabled job still matters if events or workflows start it, or if it has no schedule.
     is_in_use = work.cause in (Trigger.EVENT, Trigger.WORKFLOW) or not job.spec.has_schedule
     has_waited = before.reason_code is Reason.DEPENDENCY or (run.waited and not run.is_repeat)
+    # Only a job with dependents or dependencies needs its outputs in the state.
     has_outputs = event.status is _SUCCESS and has_timeline(state, job.id)
     report = event.result.report if event.result and has_outputs else None
     return structs.replace(

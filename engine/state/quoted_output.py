@@ -38,6 +38,7 @@ def find_quotations(
             found.setdefault(key, {})[_digest(text)] = new
         return text
 
+    # The state quotes a run's output in three places: incidents, work records and latest results.
     for key, incident in state.incidents.items():
         quoted = (incident.execution_id, *(job.execution_id for job in incident.affected.values()))
         if key in incidents or any(run in runs for run in quoted):

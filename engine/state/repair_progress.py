@@ -73,6 +73,7 @@ def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> R
         return becomes(ItemState.WAITING, f"run {run.id} is doing the same work")
     if work and work.decided_index > repair.planned_index:
         return becomes(_RESULTS[work.outcome], "it was repeated outside this repair", work.run)
+    # A mark starts no work, so neither dependencies nor pauses hold it back.
     if item.action.is_mark:
         return becomes(ItemState.RUNNING)
     verdict = judge_repair(job, item.fire_us, needed_work(state, repair, item))
@@ -82,6 +83,8 @@ def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> R
         return becomes(ItemState.WAITING, f"waits for {verdict.awaits}")
     if pause := pause_of(pauses_for(state, job.id), job, at):
         return becomes(ItemState.WAITING, f"waits for the end of a pause ({describe_pause(pause)})")
+    # An item with a turn is part of a chain that repeats one day at a time. Starting it early would
+    # replace data that a dependent is still reading for another day.
     if item.turn and has_earlier_dependent_open(state, job, item.fire_us, at):
         return becomes(ItemState.WAITING, "waits for its dependents to finish an earlier day")
     if item.turn and _has_later_dependent_open(state, repair, job, item, at):

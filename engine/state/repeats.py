@@ -166,6 +166,7 @@ def _forget_repairs(state: State) -> None:
         for context in redrive.contexts.values()
         for work in enclosing_work(context.work)
     }
+    # The earliest fire time of each job that a backfill has yet to run or to skip as done.
     cursors: dict[JobId, Instant] = {}
     for backfill in state.backfills.values():
         if backfill.skips_done and (next_us := backfill.next_us) is not None:
@@ -174,7 +175,9 @@ def _forget_repairs(state: State) -> None:
     for work in [*islice(recent, len(recent) - REPAIRS_MAX)]:
         job_id, _, fire = work.partition("@")
         is_ahead = job_id in cursors and fire.isdigit() and int(fire) >= cursors[job_id]
-        if is_ahead or work.removesuffix("/*") in redriven or work.partition("/")[0] in in_repair:
+        is_redriven = work.removesuffix("/*") in redriven
+        is_in_repair = work.partition("/")[0] in in_repair
+        if is_ahead or is_redriven or is_in_repair:
             continue
         del recent[work]
         if record := ledger.records.get(work):

@@ -17,7 +17,11 @@ REPAIR_PERIOD_US: Final = 7 * DAY_US
 
 
 def is_spent(state: State, job: Job, at: Instant) -> bool:
-    """Return whether a job is due for deletion: it ran, has no open run and will not fire again."""
+    """Return whether a job is due for deletion: it ran, has no open run and will not fire again.
+
+    A job stays while a recent loss can still be repaired, and while a repair or a backfill needs
+    it. An `@reboot` job has no next fire time, but fires again at the next start.
+    """
     return (
         job.spec.after_last_run is AfterLastRun.DELETE
         and job.enabled

@@ -208,6 +208,7 @@ def _days(day: str, weekday: str) -> _DayPhrase:
 
 
 def _time_phrase(seconds: list[int], minutes: list[int], hours: list[int]) -> _TimePhrase:
+    # A few times are listed: "at 09:00 and 17:00".
     if len(seconds) * len(minutes) * len(hours) <= _TIMES_MAX:
         with_seconds = seconds != [0]
         times = [
@@ -222,6 +223,7 @@ def _time_phrase(seconds: list[int], minutes: list[int], hours: list[int]) -> _T
         return _TimePhrase(phrase, False)
     if len(seconds) == 1:
         return _TimePhrase(f"{phrase}, at second {seconds[0]}", False)
+    # Several seconds: "every 10 seconds", with the minutes and hours only if they are limited.
     step = _step(seconds, 60)
     each_second = f"every {step} seconds" if step else f"at {_counted('second', seconds)} of"
     if len(seconds) == 60:
@@ -234,6 +236,7 @@ def _time_phrase(seconds: list[int], minutes: list[int], hours: list[int]) -> _T
 
 def _minutes_and_hours(minutes: list[int], hours: list[int]) -> str:
     every = _every_minute(minutes)
+    # Consecutive hours read as a range, as in "every 15 minutes from 09:00 to 17:45".
     is_run = len(hours) > 1 and hours == list(range(hours[0], hours[-1] + 1))
     if len(hours) == 24:
         if every:
@@ -248,6 +251,7 @@ def _minutes_and_hours(minutes: list[int], hours: list[int]) -> str:
     step = _step(hours, 24)
     if len(minutes) == 1 and step:
         return f"every {step} hours at minute {minutes[0]}"
+    # The hours have no pattern, so they are listed.
     past = f"of {_counted('hour', hours)}"
     if every:
         return f"{every} {past}"
@@ -265,6 +269,7 @@ def _dates(text: str) -> str:
     if text == "*":
         return ""
     if text.startswith(("*/", f"{DAY.low}-{DAY.high}/")) and "," not in text:
+        # A step such as `*/2` is described if its days are too many to list.
         values = values_of(parse_set(DAY, text))
         if len(values) > _TIMES_MAX:
             return (
@@ -284,6 +289,7 @@ def _dates(text: str) -> str:
     phrases = []
     if plain:
         values = values_of(parse_set(DAY, ",".join(plain)))
+        # Every day is listed, so the special terms add nothing.
         if len(values) == 31:
             return ""
         phrases.append(_counted("day", values))

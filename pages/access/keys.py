@@ -104,6 +104,7 @@ def _form(console: Console, *, is_admin: bool, has_roles: bool) -> None:
             st.session_state.setdefault("key_place", console.namespace)
         namespace = group_choice(console, "Namespace", key="key_place", help=NAMESPACE_HELP)
         role = role_choice(console, "Role", "viewer", key="key_role") if is_admin else ""
+        # A team's member can create a key for the team, but only with one of a team's roles.
         if has_roles and not is_admin:
             hint = "With a role and your namespace, the key belongs to the team instead of you."
             roles = (*TEAM_ROLES, "worker")
@@ -119,6 +120,7 @@ def _form(console: Console, *, is_admin: bool, has_roles: bool) -> None:
                 document["namespaces"] = [namespace]
             if role:
                 document["roles"] = [role]
+            # The last choice is a key that never expires.
             if lasts != LIFETIMES[-1]:
                 ends = SystemClock().now_us() + parse_duration(lasts)
                 document["expires_at"] = rfc3339(ends // 1_000_000 * 1_000_000)

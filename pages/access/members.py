@@ -150,6 +150,8 @@ def _user_details(
             if row.button("Revoke access", key=resource_key(f"leave_{name}", team)):
                 leave = partial(console.client.teams.patch, team["name"], {"members": {name: None}})
                 _apply_change(console, f"leave_{name}_{team['name']}", leave, "Access revoked")
+        # A team can list a member who has no user on this cluster, so there is no account to
+        # manage.
         if user is None:
             return
         if user["roles"]:

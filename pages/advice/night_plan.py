@@ -114,6 +114,7 @@ def _sentences(plan: types.PlannedNight, machine: str, zone: str) -> tuple[str, 
     unit = _UNITS[plan["measure"]]
     if not plan["is_feasible"]:
         return "No plan meets these limits.", "" if _move_count(plan) else plan["why"]
+    # The night is best as it is. A peak is stated only if a machine is selected.
     if not _move_count(plan):
         peak = f"{old:.3g}{unit}" if unit else counted(round(old), "job")
         return f"The peak is {peak} at once." if machine else "Nothing needs to move.", plan["why"]

@@ -76,6 +76,7 @@ class _Rows:
         entries = group_equal(ranking["recommendations"])
         shown = entries if st.query_params.get(ALL) else entries[:FIRST_ROWS]
         rows = [self._applied(row) for row in applied if row["job_id"] in recent]
+        # If the dismissed ones have their own section, a row here would list them twice.
         if not shows_dismissed:
             rows += (self._dismissed(row, "Undo") for row in dismissed if row["job_id"] in recent)
         rows += (row for entry in shown for row in self._entry(entry))

@@ -60,6 +60,7 @@ def response_buttons(console: Console, anomaly: types.Finding) -> None:
                 _responses(console, anomaly, note)
             _sections(console, anomaly)
             _links(console, anomaly)
+        # A goal is a field of the job, and an imported job has no definition to store it in.
         if anomaly["imported"]:
             st.caption("Imported: this cluster has no such job.")
         elif anomaly["signal"] in ("metric", "duration"):

@@ -268,10 +268,10 @@ def _fields(
     ics: str | None = base["ics"]
     if file:
         ics = uploaded_text(file, declared_charset(file.getvalue()))
-    if (
-        base["ics"]
-        and not file
-        and st.checkbox("Remove the events of the iCalendar file", key=f"cal_no_ics_{version}")
+    # An upload replaces the stored events, so removing them is offered only without one.
+    can_remove_events = base["ics"] and not file
+    if can_remove_events and st.checkbox(
+        "Remove the events of the iCalendar file", key=f"cal_no_ics_{version}"
     ):
         ics = ""
     if ics is None:

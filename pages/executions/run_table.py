@@ -114,6 +114,7 @@ def runs_summary(runs: Sequence[types.Execution], *, is_latest: bool) -> tuple[s
     elif len(ended) == 1:
         sentence = f"One run has ended, with the status {status_label(ended[0])}."
     else:
+        # For example, "3 of the latest 50 runs failed." or "None of these 12 runs failed."
         subject = f"the latest {len(ended)} runs" if is_latest else f"these {len(ended)} runs"
         count = "All" if failed == len(ended) else failed or "None"
         sentence = f"{count} of {subject} failed{' or were missed' if has_missed else ''}."

@@ -72,6 +72,7 @@ def show_notebook(content: bytes, *, name: str, key: str) -> None:
         notebook = msgspec.json.decode(content, type=Notebook)
     except msgspec.DecodeError as error:
         raise UnreadableFileError(f"it is not a notebook ({error})") from error
+    # Papermill adds cells that point to the error, which is shown at the top here instead.
     cells = [cell for cell in notebook.cells if _PAPERMILL_NOTE not in cell.metadata.tags]
     parts = list[Cell | Output]()
     for cell in cells:
@@ -81,6 +82,7 @@ def show_notebook(content: bytes, *, name: str, key: str) -> None:
         st.markdown(
             f":red[A cell failed: {plain(f'{errors[-1].ename}: {errors[-1].evalue}'[:300])}]"
         )
+    # The container is created first, so that the page numbers appear below the cells.
     body, first = st.container(gap="xsmall"), 0
     if len(parts) > PARTS_PER_PAGE:
         page = st.pagination(-(-len(parts) // PARTS_PER_PAGE), key=f"{key}_page")

@@ -76,6 +76,7 @@ NOTES_SHOWN: Final = 5
 
 
 def render(console: Console) -> None:
+    # With a job in the address, the page shows its forecast, and otherwise that of all jobs.
     job = st.query_params.get("job", "")
     back = ("Forecasts", partial(console.go, "forecasts")) if job else None
     forecast = console.client.jobs.forecast(job, horizon="48h") if job else None

@@ -104,6 +104,7 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
             )
             show_lines(removing)
             effect = f"This deletes {counted(len(removing), 'resource')} and syncs everything else."
+            # The key names the commit, so that a click cannot approve the deletions of a later one.
             key = subject_key("agree", name, status["tried"], removing)
             confirm_button("Approve deletion", key, effect, lambda: sync(status["tried"]))
         if changed := status["drifted"]:

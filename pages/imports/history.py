@@ -316,6 +316,7 @@ def _run(console: Console, chosen: ImportSelection, *, dry_run: bool) -> Account
 def _result(console: Console, chosen: ImportSelection) -> None:
     """Show the result of the last import or dry run of this file under this label."""
     identity, label, was_dry, account = st.session_state.get(RESULT, ("", "", False, None))
+    # The stored result may be that of a file or label which the user has replaced since.
     if account is None or (identity, label) != (chosen.identity, chosen.label):
         return
     title = "Dry run: nothing was written" if was_dry else "Imported"

@@ -60,6 +60,7 @@ def render(console: Console) -> None:
         return
     upload = ImportFile(file.name, file.getvalue()) if file else _pasted(text, source)
     content = upload.data.decode("utf-8-sig", "replace")
+    # Chronos's own documents need no conversion, whichever source is selected.
     if documents := chronos_documents(content):
         with right:
             show_chronos_yaml(console, content, documents)

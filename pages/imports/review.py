@@ -118,6 +118,7 @@ def _actions(
     _warn_about_commands(console, options, report.get("command_jobs", 0))
     new, updated = len(new_jobs(report)), len(updated_jobs(report))
     is_ready = bool(new or updated) and not (missing or options.incomplete)
+    # With nothing to do, the disabled button reads "Import 0 jobs".
     parts = [f"import {counted(new, 'job')}"] if new or not updated else []
     if updated:
         parts.append(f"update {counted(updated, 'job')}")

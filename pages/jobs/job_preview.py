@@ -21,6 +21,7 @@ def show_schedule_preview(
 ) -> None:
     """Show a schedule in words or its errors and, if the job can run, its next fire times."""
     with section("Schedule", key="preview"):
+        # Empty fields get their defaults, but an empty schedule is sent so that its error is shown.
         fields = {name: text for name, text in timing.items() if text or name == "schedule"}
         try:
             preview = console.client.preview_schedule(**fields, job=identity or None)

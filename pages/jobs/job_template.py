@@ -68,6 +68,7 @@ def template_body(job: Mapping[str, Any]) -> dict[str, Any]:
         document.pop(name, None)
     if tags := {key: value for key, value in job["tags"].items() if key not in TEMPLATE_TAGS}:
         document["tags"] = tags
+    # The job's own text may contain {{name}}, which a new variable must not replace.
     taken = PLACEHOLDER.findall(str(document))
     variables: dict[str, Any] = {}
 
@@ -84,11 +85,13 @@ def template_body(job: Mapping[str, Any]) -> dict[str, Any]:
         name = f"secret_{_slug(label, '_')}"[:_VARIABLE_MAX]
         return declare(name, {"type": "secret", "title": label, "required": True})
 
+    # A variable of the type cron can hold only a single expression in the usual dialect.
     if job["dialect"] == "debian" and "schedule_inputs" not in job:
         schedule = {"type": "cron", "title": "Schedule", "default": job["schedule"]}
         document["schedule"] = declare("schedule", schedule)
     steps = document.get("dispatch", {}).get("workflow", {}).get("nodes", {}).values()
     requests = [step.get("config") for step in steps if step.get("type") == "http"]
+    # Each redacted value becomes a required secret, so that none is published with the template.
     for request in filter(None, (document.get("webhook"), *requests)):
         request["url"] = map_url_secrets(request["url"], secret)
         text = request.get("body", "")

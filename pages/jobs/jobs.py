@@ -91,6 +91,7 @@ def _filters(console: Console) -> tuple[str | None, dict[str, Any]]:
             width=190,
             **field,
         )
+        # Deleted jobs cannot be filtered by type or tag.
         field["disabled"] = state == "deleted"
         kind = st.selectbox(
             "Type", list(TYPES), None, key="jobs_type", placeholder="Any type", width=160, **field

@@ -145,6 +145,7 @@ def prior_change(console: Console, incident: types.Incident, cache: dict[str, st
 
 def _incident_row(console: Console, incident: types.Incident, situation: Situation) -> Problem:
     title = localize_timestamps(incident["title"], console.zone)
+    # A dependent that has recovered is no longer counted as blocked.
     if blocked := {*incident.get("blocked", ())} - {*incident.get("recovered", ())}:
         title += f", and blocks {counted(len(blocked), 'job')}"
     is_snoozed = bool(incident.get("snoozed_until"))

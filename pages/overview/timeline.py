@@ -172,6 +172,7 @@ def _links(
         where.append(f"status IN ({', '.join(map(quote_literal, statuses))})")
     drawn = RunFilter(period, where=tuple(where), times=("completed_at", STARTED), with_steps=True)
     counts = "job, count(*) AS runs, count(*) FILTER (is_failure) AS failed"
+    # The query repeats every filter. The list of runs takes only one job and one status.
     is_one_job = board["by"] == "job" and len(lanes) == 1
     runs = RunFilter(
         period,

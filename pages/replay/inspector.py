@@ -104,7 +104,9 @@ def _breakpoint_hits(position: types.ReplayState) -> None:
 
 def _recorded_fields(detail: Mapping[str, Any], *, key: str) -> None:
     """Show what a step recorded: its target, its short values, its body and its headers."""
+    # A command is recorded with a placeholder as its URL.
     has_url = "url" in detail and not str(detail["url"]).startswith("command:")
+    # Empty values are left out, but an exit status of 0 is worth showing.
     facts = [
         _fact(name, value)
         for name, value in detail.items()

@@ -86,6 +86,7 @@ def render(console: Console) -> None:
     linked = st.query_params.get(REPORT, DEFAULT_REPORT)
     kind = next((name for name in titles if linked in (name, titles[name])), DEFAULT_REPORT)
     namespace = kind.rpartition("/")[0]
+    # A built-in report has no namespace, and cannot be edited.
     editor = TileEditor(console, kind) if namespace and console.may(PERMISSION, namespace) else None
     with header(reports[kind]["title"], partial(_switcher, console, titles)):
         default = reports[kind].get("period") or DEFAULT_PERIOD
@@ -99,6 +100,7 @@ def render(console: Console) -> None:
             st.caption(f"There is no report {plain(linked)}. It may have been deleted.")
     new_resource_dialog(console, "report", "New report", _report_form)
     is_editing = bool(editor and show_open_dialog(editor)) or is_form_open()
+    # A refresh would close an open dialog or form.
     if _is_live() and not is_editing:
         st.fragment(_report, run_every="60s")(console, request, editor)
     else:

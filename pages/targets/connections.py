@@ -150,6 +150,7 @@ def _editor(console: Console, connection: types.Connection) -> None:
         if users := connection["used_by"]:
             more = " and others" if len(users) > USERS_SHOWN else ""
             st.caption(plain(f"Used by {', '.join(users[:USERS_SHOWN])}{more}"))
+        # A test's result appears here, above the fields, but the test runs after the buttons exist.
         result = st.container()
         may_update = console.may("connection:update", namespace)
         if may_update:

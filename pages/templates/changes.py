@@ -49,6 +49,7 @@ def show_changes(plan: types.TemplateUpgrade) -> dict[str, Side]:
                 is_long = len(lines) > UNSCROLLED_LINES_MAX
                 st.code("\n".join(lines), language="diff", height=300 if is_long else "content")
                 continue
+            # Only a conflict also shows the value from which both sides started.
             sides = list(HEADS) if kind == "conflict" else ["mine", "theirs"]
             for column, side in zip(st.columns(len(sides)), sides, strict=True):
                 text = _value(change.get(side))

@@ -82,6 +82,7 @@ def _new_job(console: Console) -> None:
     install = is_click_current(install, "install", ref, template["versions"])
     _introduction(template)
     left, right = st.columns(2, gap="large")
+    # The viewer's time zone is the default, unless the template has chosen another than UTC.
     has_own_zone = template["variables"].get("timezone", {}).get("default") not in (None, "UTC")
     form = Form(console, draft, {} if has_own_zone else {"timezone": viewer_zone()})
     with left:

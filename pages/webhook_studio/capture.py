@@ -185,6 +185,7 @@ def _send(console: Console, request_bin: types.Bin, name: str, identity: str) ->
         ):
             return
     pairs = (line.partition(":") for line in headers.splitlines() if line.strip())
+    # A header without a value is sent as None, which removes it.
     changed = {header.strip(): text.strip() or None for header, _, text in pairs}
     request: types.SendRequest = {
         "url": url,

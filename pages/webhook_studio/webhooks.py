@@ -51,11 +51,13 @@ def render(console: Console) -> None:
         )
         return
     names = [f"{request_bin['namespace']}/{request_bin['name']}" for request_bin in bins]
+    # The selected request bin was deleted, or belongs to another namespace.
     if st.session_state.get("bin") not in names:
         st.session_state["bin"] = names[0]
     with st.container(horizontal=True, vertical_alignment="bottom", key="webhooks_bin"):
         name = st.selectbox("Request bin", names, key="bin", bind="query-params", width=280)
         request_bin = bins[names.index(name)]
+        # The API leaves out the capture path for a user who may not know it.
         may_send = (
             console.may("capture:send", request_bin["namespace"]) and request_bin["capture_path"]
         )

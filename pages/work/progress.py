@@ -79,6 +79,7 @@ def repair_progress(console: Console) -> None:
 
 def _entries(console: Console) -> Iterator[_Entry]:
     client, namespace = console.client, console.namespace
+    # An empty namespace stands for all of them.
     for repair in client.repairs.list()["repairs"]:
         if namespace in ("", *(job.partition("/")[0] for job in repair["jobs"])):
             first, *others = repair["jobs"] or ["(deleted job)"]

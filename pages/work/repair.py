@@ -233,6 +233,7 @@ def _preview(
         work_table(
             console, items, *columns, key="planned", filters=plan["plan"], page_size=ROWS_SHOWN
         )
+    # If all work is left out, its table below explains why there is nothing to do.
     elif not left_out:
         hint = " Check **Work to include**, or select other days." if draft.which else ""
         wanted = "has succeeded" if draft.mark == "wrong" else "is left to do"

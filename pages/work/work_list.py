@@ -44,9 +44,11 @@ def outstanding_list(console: Console, jobs: JobFilter, period: TimeRange) -> No
     """Show the outstanding work, with the actions that repair it or mark it as done."""
     ids = None
     if jobs["q"] or jobs["tag"] or jobs["target"]:
+        # The list of work has no such filters, so the grid finds the matching jobs first.
         matching = console.client.work.read_grid(**jobs, days=1, limit=10_000)["jobs"]
         ids = {row["job_id"] for row in matching}
     since, until = _bounds(period)
+    # If the jobs are too many for a URL, all work is requested and filtered here.
     listed = console.client.work.list(
         job=sorted(ids) if ids and len(ids) <= JOBS_IN_URL_MAX else None,
         namespace=jobs["namespace"],

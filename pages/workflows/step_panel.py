@@ -53,6 +53,7 @@ def step_panel(
     elif step_run:
         run_warnings(step_run)
         show_run(step_run)
+    # The output is expanded only if no log is shown above it.
     is_logged = step_run and not is_workflow_run(step_run) and not state.get("items")
     if state.get("output") is not None:
         with st.expander("Output for later steps", expanded=not is_logged, type="compact"):

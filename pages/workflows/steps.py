@@ -83,6 +83,7 @@ def step_form(console: Console, drawing: CanvasState, name: str, errors: Faults)
             _fields(part, schema, choices, (_HIDDEN_ALIASES.get(kind, ""), *unused))
         part = _part(drawing, (NODES, name), step, errors)
         without: tuple[str, ...] = (*ON_CANVAS, *(STEP_JOB_FIELDS if kind in CONFIGS else ()))
+        # Only a command can run on every worker. Another step shows the option only to clear it.
         if kind not in (SCRIPT, "command") and "every_worker" not in step:
             without = (*without, "every_worker")
         with _optional_fields_expander("Run options", part, {*Node.model_fields} - {*ON_CANVAS}):

@@ -209,11 +209,14 @@ def _changes(baseline: Baseline, scale: Scale) -> Iterator[_Change]:
     is_normal = np.ones(len(levels), dtype=np.bool_)
     edges = _edges(baseline)
     for number, (begin, first_end) in enumerate(pairwise(edges)):
+        # The first stretch has nothing before it, and one inside an earlier change is not a new
+        # one.
         if not begin or not is_normal[begin]:
             continue
         normal = float(np.median(levels[:begin][is_normal[:begin]][-BEFORE_MAX:]))
         first_step = _first_step(levels, is_normal, edges[1 : number + 1])
         before, between, after = levels[[first_step - 1, begin - 1, begin]]
+        # A change that came in several steps is measured from the level before the first of them.
         is_staged = abs(between - before) >= EARLIER_STEPS_MIN * abs(after - before)
         if first_step < begin and (is_staged or _score(levels - normal, scale)[begin] < 1):
             normal = float(before)
@@ -222,11 +225,13 @@ def _changes(baseline: Baseline, scale: Scale) -> Iterator[_Change]:
         apart = levels - normal
         if _score(apart, scale)[begin] < 1:
             continue
+        # The change lasts while the level stays far from normal, and on the same side of it.
         is_off = (_score(apart, scale) >= RECOVERED) & (apart * apart[begin] > 0)
         end = next((start for start in edges[number:-1] if not is_off[start]), len(levels))
         earlier = np.flatnonzero(is_normal[:first_step])[-BEFORE_MAX:]
         rows = np.append(earlier, np.arange(first_step, min(first_end, begin + BEFORE_MAX)))
         start = onset(baseline.at_us[rows] / DAY_US, baseline.values[rows], normal)
+        # A drift is dated from where it began, instead of from the step that revealed it.
         is_gradual = BEFORE_MIN <= start <= len(earlier) - GRADUAL_MIN
         yield _Change(int(rows[start]) if is_gradual else first_step, begin, end, normal, levels)
         is_normal[begin:end] = False

@@ -161,6 +161,7 @@ def _section(section: Section, empty_text: str, width: float) -> list[Flowable]:
         for chart in section.charts
         if chart.labels
     ]
+    # The heading needs room for the prose and for the start of the first chart or table.
     first_height = drawings[0][1].height + 25 if drawings else TABLE_START_HEIGHT
     story: list[Flowable] = [CondPageBreak(35 + 30 * len(section.prose) + first_height)]
     story += [

@@ -184,6 +184,8 @@ class _Plot:
                 self._legend[name] = color
             bases = [(self._xs[index], self._y(base)) for index, (base, _) in spans.items()]
             tops = [(self._xs[index], self._y(top)) for index, (_, top) in spans.items()]
+            # Among stacked bars, a faint series is only for comparison, and is drawn as a dashed
+            # line.
             if is_grouped or (chart.shape == "bars" and not is_faint):
                 for (x, base), (_, top) in zip(bases, tops, strict=True):
                     if top != base:
@@ -201,6 +203,7 @@ class _Plot:
                         strokeDashArray=[2, 2] if is_faint else [],
                     )
                 )
+            # A line has markers only if they are few, and the chart has no dots of its own.
             if chart.shape == "points" or (len(tops) <= MARKERS_MAX and not chart.dots):
                 for x, y in tops:
                     self.drawing.add(Circle(x, y, 1.5, fillColor=color, strokeColor=None))

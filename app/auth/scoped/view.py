@@ -375,11 +375,14 @@ class VisibleView(View):
         if resource.kind == SEMAPHORE:
             return resource.namespace in self._visibility.jobs
         kind = KINDS.get(resource.kind)
+        # Users always see what they own. A caller who is no user has an empty name, and owns
+        # nothing.
         if kind and kind.owner and resource.body.get(kind.owner) == self._access.person != "":
             return True
         permission = kind.permission("read") if kind else ""
         namespaces = self._access.namespaces_with(permission)
         delegated = delegated_namespace(resource)
+        # A global resource that belongs to one namespace is for that namespace's administrators.
         if delegated and resource.kind != "schema" and not namespaces.is_everywhere:
             namespaces = self._access.administered(permission)
         owner = resource.namespace or delegated

@@ -60,6 +60,7 @@ def _form(
         if console.may(PERMISSION, report["namespace"])
     } | {"": "New report"}
     shown = shown_range() if view is not None else None
+    # A report's period is relative, such as 7d, so a fixed time range cannot become one.
     period = shown.preset if shown and re.fullmatch(PERIOD, shown.preset) else ""
     ref = st.selectbox("Report", [*reports], format_func=reports.__getitem__)
     with st.form("pin", border=False):
@@ -69,6 +70,7 @@ def _form(
             part |= {"show": "number", "width": NUMBER_WIDTH}
         if query is not None and not st.checkbox(LIMIT_TO_PERIOD):
             part["ignores_period"] = True
+        # A new report takes the period without asking. An existing one has other tiles to consider.
         if shown and period and ref:
             label = f"Set the report's period to: {shown.label(console.zone)}"
             period = period if st.checkbox(label, value=True) else ""

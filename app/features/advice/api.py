@@ -223,6 +223,8 @@ def _document(services: Services, job: Job) -> Recommendations:
     )
     why, is_enough = _explain_schedule(services, job, advice, runs), len(runs) >= MIN_HISTORY
     insights = hour_insights(runs, slots) if is_enough else [f"{why[0].upper()}{why[1:]}."]
+    # The confidence comes from the backtest if there is one. Otherwise it says how consistently the
+    # history favours the best hour, and is 0 if no hour stands out.
     stands_out = is_enough and len(slots) > 1 and insights != [NO_HOUR_STANDS_OUT]
     confidence = agreement_on_best(runs, slots[0].hour) if stands_out and not test else 0.0
     insights += weekend_insights(runs)

@@ -108,10 +108,12 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
     if named is not None:
         jobs = {ref: lookup_job(services.view, ref, namespace) for ref in named}
         named = {job.id if job else ref: named[ref] for ref, job in jobs.items()}
+    # A repeated request returns what the first one did, instead of moving the jobs again.
     if before := await batch_versions(services, batch_name(key)):
         return answer(result_document(result_from_versions(batch_name(key), before)))
     plan = await run_in_threadpool(_plan, services, switched_off, namespace)
     moves = [move for move in plan.moves if named is None or move.job.id in named]
+    # A job that was edited after the version that the user saw is skipped.
     versions = {name: version for name, version in (named or {}).items() if version is not None}
     changes = [
         StartChange(

@@ -158,14 +158,14 @@ async def _make_plan(
 
 def _selected(services: Services, body: NightRequest) -> list[Job]:
     named = [find_job(services, ref, body.namespace or None) for ref in body.jobs]
-    jobs = [
+    # A named job is planned even if it is disabled.
+    candidates = named or [
         job
-        for job in named or services.view.jobs()
-        if (
-            named
-            or (body.namespace in ("", job.namespace) and (job.enabled or body.include_disabled))
-        )
-        and (not body.tag or has_tag(job.spec.tags, split_tag(body.tag)))
+        for job in services.view.jobs()
+        if body.namespace in ("", job.namespace) and (job.enabled or body.include_disabled)
+    ]
+    jobs = [
+        job for job in candidates if not body.tag or has_tag(job.spec.tags, split_tag(body.tag))
     ]
     if not 0 < len(jobs) <= JOBS_MAX:
         hint = f"select 1 to {JOBS_MAX:,}; disabled jobs count only if named or included"

@@ -189,6 +189,7 @@ class PlannedWeek:
             lengths = self._lengths(job, spans)
             fires, is_follower = self._fires[job.id], self._is_follower(job)
             may_move = job.id in self._selected and job.id not in self._pinned and not is_follower
+            # A job that needs only one of its upstream jobs is expected to wait for the fastest.
             upstream = sorted(
                 jobs.keys() & job.spec.depends_on,
                 key=lambda key: (median(jobs[key].durations), key),
@@ -219,6 +220,7 @@ class PlannedWeek:
             jobs[name] = self._with_clock_changes(jobs[name], job)
             if self._request.finish_by and job.id in self._selected and not observed:
                 jobs[name] = self._with_finish_time(jobs[name], job, jobs)
+        # No job has a value for the measure, so every plan would have the same load.
         if jobs and not any(any(job.demands) for job in jobs.values()):
             raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
         permits = {
@@ -242,6 +244,7 @@ class PlannedWeek:
     ) -> NightJob:
         """Make `finish_by` a deadline of a job that moves, or note that a fixed one misses it."""
         name = self._request.finish_by
+        # A job that follows its upstream job belongs to the same night, and has the same deadline.
         inherited = [
             earlier[upstream].deadlines[name]
             for upstream in planned.upstream
@@ -249,6 +252,7 @@ class PlannedWeek:
         ]
         first_us = min(planned.delays, default=0) * self.slot_us
         times = [self._slot(self._finish_after(job, at + first_us)) for at in self._fires[job.id]]
+        # A job that starts shortly after the finish time would otherwise count as a day early.
         is_finish_far = (times[0] - planned.fires[0]) * self.slot_us > DAY_US // 2
         moves_into_hours = bool(planned.delays and self._request.hours)
         if is_finish_far and not (moves_into_hours or inherited):
@@ -375,6 +379,7 @@ class PlannedWeek:
         shared = {name for job in planned for name in (self.machine(job), *job.spec.semaphores)} - {
             ""
         }
+        # Jobs compete if they share a machine or a semaphore.
         pending = planned + [
             job
             for owner in self._services.view.jobs()
@@ -387,6 +392,7 @@ class PlannedWeek:
             {job.id: (job, steps[job.id]) for job in selected if steps[job.id]},
         )
         pending += self._workflows_without_step_runs(selected, shared)
+        # The list grows during the loop, so that upstream jobs are included too.
         for job in pending:
             if job.id not in self._fires:
                 pending += filter(None, map(self._services.view.job, job.spec.depends_on))
@@ -492,6 +498,7 @@ class PlannedWeek:
     def _delays(self, job: Job, length_us: int) -> list[int]:
         """Return the delays that a job's hours and its other constraints allow."""
         times, spec = times_of_day(job.spec.timing), job.spec
+        # The first reason that applies keeps the job where it is, and is shown to the user.
         reasons = {
             "they have the fire times of an upstream job": spec.follows_upstream,
             "they follow their lines in a crontab": followed_machine(self._view, job),
@@ -512,6 +519,7 @@ class PlannedWeek:
             note = "Not moved earlier, because they would see less of their day"
             self.notes[note].append(name_of(job))
         delays = [delay for delay in candidates if not delay or self._allows(job, delay, length_us)]
+        # A plan for the night must not pull in a job that runs at noon, unless the user named it.
         if not self._request.jobs and min(map(abs, delays or candidates), default=0) > DISTANCE_MAX:
             reason, delays = "they run far from these hours and were not named", []
         if times and not reason:

@@ -104,6 +104,7 @@ def _plan(
     moves = list(allowed_moves(services, job, result)) if row and result else []
     options = {move.schedule: move for move in moves}
     zone = find_zone(job.spec.timezone)
+    # Without a schedule, the first recommended one that fits into the hours is tried.
     for text in [schedule] if schedule else options:
         spec = structs.replace(job.spec, schedule=text)
         slow_us = result.slow_us if result else 0
@@ -112,12 +113,14 @@ def _plan(
         move = find_move(job.spec.timing, spec.timing, job.id, now_us)
         assert move is not None
         moved = [new for old, new in move.pairs(now_us) or () if new != old]
+        # Both the fire time and the delayed start must be within the hours.
         times = [at + delay_us for at in moved for delay_us in (0, start_delay_us(spec))]
         if all(is_within(wall_at(zone, at) // MINUTE_US % (24 * 60), span) for at in times):
             if row and (option := options.get(text)):
                 saving = predicted_saving([row])
                 origin = VersionOrigin(kind=OriginKind.TRIAL, note=option.title, saving=saving)
                 return text, move, origin, option.claim
+            # The user chose a schedule of their own, for which nothing was predicted.
             return text, move, VersionOrigin(kind=OriginKind.TRIAL, note=text), None
     if schedule or options:
         raise invalid("hours", f"no time to try is within {hours}", "allow other hours")

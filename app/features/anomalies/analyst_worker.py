@@ -241,6 +241,8 @@ class AnomalyScanner:
         hourly = set(jobs) - self._scanned_this_hour
         self._scanned_this_hour |= hourly
         with_open = {job for job in jobs if any(map(_is_open, known.get(job, ())))}
+        # A job with few runs is skipped, unless it has an open anomaly or a goal, or an extension's
+        # detector may need fewer runs.
         required = set(jobs) if self._has_added_detectors else with_open | self._jobs.goals.keys()
         candidates = [
             job
@@ -248,6 +250,7 @@ class AnomalyScanner:
             if job in required or self._cache.run_counts[job] >= DETECTOR_RUNS_MIN
         ]
         histories = self._cache.histories(candidates)
+        # Hourly values are expensive to read, so each job's are read at most once an hour.
         need_hours = [
             job
             for job, history in histories.items()

@@ -140,11 +140,13 @@ async def list_findings(
         and (feedback is None or finding.feedback == feedback)
     ]
     groups: dict[str, list[Finding]] = {}
+    # An anomaly outside any group forms a group of its own.
     for finding in selected:
         is_grouped = finding.signal == "failures" if grouped is None else grouped
         group = finding.group if is_grouped and not (only or feedback) else ""
         groups.setdefault(group or finding.id, []).append(finding)
     listed = map(combined, groups.values())
+    # States are filtered last, because a group's state follows from all of its members.
     matching = [finding for finding in listed if states is None or finding.state.value in states]
     order = {"newest": _newest_first, "longest": _longest_first, "harm": _most_harmful_first}[sort]
     page, following = page_of(matching, order, limit, cursor, offset)

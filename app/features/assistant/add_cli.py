@@ -81,9 +81,9 @@ def add(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Create and enable a job that runs a command or calls a URL."""
-    if bool(command) == bool(url) or (
-        url and (host or user or directory or mail_to or code or env)
-    ):
+    has_one_target = bool(command) != bool(url)
+    has_command_options = host or user or directory or mail_to or code or env
+    if not has_one_target or (url and has_command_options):
         refuse("give either --url, or a command after -- with its options", WRONG_USAGE)
     if not (zone := timezone or timezone_variable() or machine_timezone()):
         refuse("the local time zone is unknown; name it with --timezone", WRONG_USAGE)
@@ -100,6 +100,7 @@ def add(
         "retry_policy": None if retries is None else {"max_attempts": retries + 1},
     }
     if command:
+        # A single argument is a shell line. Several are a program and its literal arguments.
         run = shlex.join(command) if len(command) > 1 else command[0]
         directory = directory and os.path.abspath(os.path.expanduser(directory))
         variables = _variables(env or ())
@@ -113,6 +114,7 @@ def add(
                     "the command runs on whichever node leads; to choose a worker, add --host"
                 )
         if command and not code:
+            # Programs and paths can be checked only if the command will run on this machine.
             is_here = host == local_host(client) if host else _is_local(client.url)
             for warning in command_warnings(run, directory, variables, is_here=is_here):
                 print_warning(warning)

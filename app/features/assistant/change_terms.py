@@ -67,6 +67,7 @@ def _fields_of(term: terms.Term) -> Collection[str]:
     match term:
         case terms.Excluded((excluded, *_)):
             return _fields_of(excluded)
+        # A time that is written with seconds, even as 09:00:00, sets the seconds too.
         case terms.Time(clock) if clock.second or term.text.count(":") == 2:
             return TIMES
         case terms.Time() | terms.WindowStart() | terms.WindowEnd() | terms.DayPart():
@@ -81,6 +82,7 @@ def _fields_of(term: terms.Term) -> Collection[str]:
             return {"month"}
         case terms.Interval(unit="day" | "week") | terms.Frequency(unit="week"):
             return DAYS
+        # In "on the 5th of the month", the month only qualifies the day.
         case terms.Interval(1, "month") if "the month" in term.text:
             return DAYS
         case terms.Interval(unit=unit) | terms.Frequency(unit=unit):

@@ -320,6 +320,7 @@ class _ScheduleChange:
         units = {mention.unit for mention in mentions if mention.unit}
         if not (units or phrase.has(Time)):
             return implied
+        # "at 9am" replaces "every 10 minutes", so the smaller fields that repeated must change too.
         if any(values.seconds.bit_count() > 1 for values in old):
             implied.add("second")
         if "second" in units or any(values.minutes.bit_count() > 1 for values in old):
@@ -335,6 +336,7 @@ class _ScheduleChange:
         )
         if units & {"second", "minute"} and has_minute_range(self._old):
             raise UnclearPhrase("between which times should it run?", ("from 0:00 to 23:59",))
+        # "every 5 minutes" replaces a single time of day, but may or may not keep a range of hours.
         if not has_window(self._old):
             implied.add("hour")
         elif not has_hours and ("hour" in units or is_stepped or not is_all_day):

@@ -176,6 +176,7 @@ def _selected_open_runs(
         has_started = run.started_us and selection.since_us <= run.started_us < selection.until_us
         if run.id in selection.runs or (is_named and has_started):
             name = f"{job.namespace}/{job.name}" if job else ""
+            # A legal hold can name the run, its job by ID or by name, or its namespace.
             is_held = run.id in held.runs or bool({workflow_id(run.job_id), name} & held.jobs)
             yield ChosenRun(
                 id=run.id,

@@ -94,7 +94,9 @@ def restore(
             raise ChronosError("a new region needs its own backup location: omit --take-over")
         if repeat_runs and not at:
             raise ChronosError("--repeat-runs applies to the runs after a point in time: add --at")
-        if source.startswith(BUCKET) or Path(source).is_dir():
+        # An online backup is a bucket or a folder, and an archive is a single file.
+        is_online_backup = source.startswith(BUCKET) or Path(source).is_dir()
+        if is_online_backup:
             message = _restore_online_backup(
                 source,
                 folder,

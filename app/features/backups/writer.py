@@ -220,11 +220,14 @@ class BackupWriter:
         """Write whatever is due for one backup, and record its progress in the Raft log."""
         archived, now = self._store.view.backup_progress(backup.name), self._clock.now_us()
         tried_us = self._failed_at.get(backup.name, 0)
+        # A failed backup waits before its next try, unless a user has requested one since.
         if now - tried_us < RETRY_DELAY_US and archived.asked_us <= tried_us:
             return
         try:
             spec = BackupSpec.model_construct(None, **backup.body)
             versions = backup.version, self._membership().version
+            # A snapshot is needed after the backup's settings or the members changed, on request,
+            # or on schedule. In between, only the changes are copied.
             wants_state = (
                 self._backup_versions.get(backup.name) != versions
                 or archived.asked_us > archived.point_us
@@ -237,6 +240,8 @@ class BackupWriter:
             self._failed_at.pop(backup.name, None)
             report_item_success("backup", backup.name)
         except Exception as error:
+            # An unreachable or full location is expected. Any other error is a bug, and raises an
+            # alarm.
             if isinstance(error, ChronosError | OSError | duckdb.Error):
                 log.warning("backup failed", backup=backup.name, error=str(error))
                 reason = str(error) or type(error).__name__
@@ -385,10 +390,13 @@ class BackupWriter:
     ) -> tuple[Chain, BackupProgress]:
         """Bring this cluster's chain up to date, and return where the next snapshot belongs."""
         cluster, now = self._membership(), self._clock.now_us()
+        # Chains of earlier releases have no log ID. A restored cluster must not take them for its
+        # own.
         own_logs = (cluster.log_id,) if cluster.restored_us else (cluster.log_id, "")
         for chain in reversed(chains):
             if chain.log_id not in own_logs or not chain.states:
                 continue
+            # A chain that cannot be restored is not continued.
             if (backup.name, chain.name) in self._damaged or not chain.plan():
                 break
             if resumed := carrier.resume(chain, recorded, self._tail):
@@ -397,6 +405,7 @@ class BackupWriter:
                 if now - chain.begun_us < CHAIN_AGE_MAX_US:
                     return chain, advanced or resumed
                 break
+        # Chains are ordered by their start, so the new one comes last even if the clock went back.
         begun_us = max([now, *(chain.begun_us + SECOND_US for chain in chains)])
         return Chain(chain_name(begun_us)), BackupProgress(chain=chain_name(begun_us))
 

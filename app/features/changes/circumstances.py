@@ -83,6 +83,8 @@ def _differences(old: Any, new: Any, path: FieldPath) -> Iterator[tuple[FieldPat
         for name in {**old, **new}:
             yield from _differences(old.get(name), new.get(name), (*path, name))
     elif path[-1] in ("env", "headers", "labels") and not is_step and not (old and new):
+        # The first variable, header or label was added, or the last one removed. Naming it says
+        # more than showing the whole mapping.
         yield from _differences(old or {}, new or {}, path)
     elif old != new:
         yield path, old, new

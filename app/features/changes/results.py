@@ -171,6 +171,7 @@ def _damaged_columns(table: _Table, usual: Sequence[_Table]) -> Iterator[tuple[s
         shares = [each.missing[name] for each in usual if each.rows and name in each.missing]
         before = {kind: text for each in usual for kind, text in each.kinds.get(name, {}).items()}
         new = [text for kind, text in table.kinds.get(name, {}).items() if kind not in before]
+        # In a column that was always complete, even one missing value is notable.
         is_first_gap = share > 0 and len(shares) > 1 and not any(shares)
         if shares and (is_first_gap or share > max(shares) + NOTABLE_MISSING_SHARE):
             count = counted(round(share * table.rows), "missing value")
@@ -193,6 +194,7 @@ def metric_changes(
     step_name: str, step: StepRecord, earlier: Sequence[StepRecord]
 ) -> Iterator[Change]:
     """Yield the unusual metrics and outputs of a step. Row counts belong to its tables."""
+    # A failed fan-out has the metrics of only some entries, so its totals cannot be compared.
     is_whole = step.has_succeeded or len(step.runs) == 1
     row_counts = {f"{name}.rows" for each in (step, earlier[0]) for name in _tables(each)}
     for name in earlier[0].metrics if is_whole else ():
@@ -207,6 +209,7 @@ def metric_changes(
             yield Change("metrics", f"{subject} is no longer reported.", Weight.DAMAGE, [name])
     for name, text in step.outputs.items():
         texts = [each.outputs[name] for each in earlier if name in each.outputs]
+        # A numeric output is a metric too, and was compared above.
         if name not in step.metrics and len(texts) > 1 and is_new_text(text, texts):
             words = (
                 f"{quoted(name)}{_of(step_name)} is {quoted(text)} instead of {quoted(texts[0])}"

@@ -124,6 +124,7 @@ def parts_of(values: Sequence[Any], path: ValuePath) -> Parts:
     lists = [value for value in values if isinstance(value, list)]
     dicts = [value for value in values if isinstance(value, dict)]
     kinds = frozenset(_KINDS.get(type(value)) or value.kind for value in values)
+    # Only a single value has a text to compare. The items of a list are described together.
     text = _text(values[0], path) if len(values) == 1 and ITEMS not in path else ""
     parts = {path: Part(kinds, text, min(map(len, [*lists, *dicts]), default=None))}
     if len(path) > DEPTH_MAX:
@@ -166,6 +167,7 @@ def _difference(part: Part, earlier: Sequence[Part]) -> str:
     """Say how a part is unusual, if it is. A text counts only if it used to be constant."""
     last = earlier[0]
     new_kinds = part.kinds.difference(*(each.kinds for each in earlier))
+    # Values that are all None are unusual, even if some were None before.
     if part.kinds == {"None"} and all(each.kinds != part.kinds for each in earlier):
         new_kinds = part.kinds
     if new_kinds:

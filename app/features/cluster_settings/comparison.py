@@ -92,6 +92,7 @@ def _difference_alarms(reports: Mapping[str, SettingsReport], view: View) -> Ite
 def _lacking_settings(node: Capabilities, spec: JobSpec, view: View) -> Iterator[str]:
     """Yield the keys of the settings that keep a node from sending a job's request."""
     options = spec.target.options if spec.target else {}
+    # A command with labels runs on a worker, so the node's settings do not matter for it.
     if spec.protocol == "command" and not spec.labels and node.machine.refusal(options):
         has_mode = options.get("mode", "host") in node.machine.modes
         yield f"dispatcher.commands.{'users' if has_mode else 'modes'}"

@@ -110,6 +110,8 @@ def get(context: typer.Context, identity: RunArgument, output: OutputOption = Ou
 
 
 def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
+    # The fields come first, with raw values replaced by words. The attempts and the response
+    # follow.
     plain = {key: value for key, value in execution.items() if key not in _SHOWN_SEPARATELY}
     plain["duration"] = duration_words(execution["duration"])
     plain.pop("progress", None)

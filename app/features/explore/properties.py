@@ -231,6 +231,7 @@ def describe(difference: Difference) -> str:
             return f"on the last {days} of the month"
         days = f"day {first}" if first == last else f"days {first} to {last}"
         return f"on {days} of the month"
+    # A float is a threshold of a measure. Any other value is one of a property's categories.
     if isinstance(first, float):
         measure = measure_of(name)
         unit = measure.unit if name in MEASURES else "exact"

@@ -39,6 +39,7 @@ def files(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List, print or save the files that a run has left in $CHRONOS_FILES."""
+    # With --to, files are saved. Otherwise a named file is printed, or all are listed.
     if date and run.startswith("exe_"):
         refuse("--date needs a job instead of a run")
     with connected(context) as client:
@@ -69,6 +70,7 @@ def files(
         show(listed, output, rows(table, ("name", "size", *used)))
     elif not listed["files"]:
         print_notice(f"the run {run_id} has left no files in $CHRONOS_FILES")
+    # The stored files were saved above, but a folder that lacks one must not look complete.
     for file in listed["files"] if to is not None and not name else ():
         if file["problem"]:
             refuse(f"{file['name']} was not stored, because {file['problem']}")

@@ -46,6 +46,7 @@ def file_changes(before: CodeArchive | None, after: CodeArchive | None) -> Itera
     for name in sorted(names):
         old, new = _content(before, name), _content(after, name)
         if old == new:
+            # The content is equal, so only the permission to execute it can differ.
             if before and after and before.members[name][:3] != after.members[name][:3]:
                 yield {"name": name, "change": "changed", "diff": "only its mode has changed"}
             continue

@@ -63,6 +63,7 @@ def _deletable(node: NodeContext) -> Iterator[Entry]:
         new = [each.id for each in page if each.used_us >= before_us]
         recorded = runs_with(node.history, new) if new else {}
         for entry in page:
+            # A file is stored before its run is in the history, so a new one only seems unused.
             awaits_reference = entry.used_us >= before_us and entry.id not in recorded
             may_be_read = entry.used_us >= needed_since.get(entry.id.namespace, FOREVER_US)
             if not (awaits_reference or may_be_read or entry.id in needed):

@@ -173,6 +173,7 @@ def batch(
             all_day=all_day,
         )
     lines = [f"{result['jobs']} jobs, {result['fires']} fires: {result['why']}"]
+    # A batch that is over is reported with what happened, instead of with chances.
     has_finished = result.get("finished", False)
     if has_finished:
         lines += [f"finished at {local_time(result['p50'])}"]

@@ -65,6 +65,7 @@ def read_cron_environment(root: Path) -> CronEnvironment:
     unit = _daemon_of_unit(root)
     daemon = unit or _usual_daemon(root, release, is_cronie=is_cronie)
     own_path = daemon.variables.get("PATH", "")
+    # Without the unit's file, cron's options are a guess, except on Debian.
     is_certain = unit is not None or release.get("ID") == "debian"
     if not daemon.inherits_path:
         path, source = _cronie_path(root, daemon) if is_cronie else PATH, "built into cron"
@@ -72,6 +73,7 @@ def read_cron_environment(root: Path) -> CronEnvironment:
         source, is_certain = "from /etc/environment", is_certain and not own_path
     else:
         path, source = own_path or SYSTEMD_PATH, "from cron's service"
+    # If PATH is a guess, a program in one of these folders may be one that cron found.
     folders = () if is_certain else f"{SYSTEMD_PATH}:/snap/bin:{own_path}".split(":")
     doubtful = {folder for folder in folders if folder.startswith("/")} - {*path.split(":")}
     return CronEnvironment(path, source, is_cronie, tuple(sorted(doubtful)))

@@ -64,6 +64,7 @@ def look_up_programs(
                 (job.line, parsed)
             )
     system = system_environment(root)
+    # Whether a file is executable depends on the user, so each user's files are checked together.
     for user, own_lines in lines.items():
         account, wanted = _account(root, user), []
         usual = {**system, "PATH": PATH, **({"HOME": account.home} if account else {})}
@@ -71,6 +72,7 @@ def look_up_programs(
             has_own_path = "PATH" in parsed.variables
             variables = usual | parsed.cron_variables | parsed.variables | {"LOGNAME": user}
             for program in programs_of(line.command, variables):
+                # A program that is not found is also sought where cron's PATH may have led.
                 folders = () if has_own_path or "/" in program.name else cron.doubtful_folders
                 wanted.append((line, program, [f"{folder}/{program.name}" for folder in folders]))
         files = {file for _, program, others in wanted for file in (*program.files, *others)}

@@ -65,6 +65,7 @@ def status(
                 {"job": job, "runs": runs, **({"copies": copies} if copies else {})}, output, lines
             )
             return
+        # The failing jobs are requested separately, so that the limit never hides them.
         failing, others = (
             client.jobs.list(
                 namespace=namespace, host=host, failing=is_failing, limit=SHOWN_MAX
@@ -93,6 +94,7 @@ def status(
         summary = "There are no jobs here. Add one with: chronosctl job add"
     elif total > len(table):
         summary += "; for all, run: chronosctl job list"
+    # A column that is empty in every row is left out.
     columns = [
         name
         for name in ("job", "host", "health", "last_run", "for_date", "next_run", "cause")

@@ -102,11 +102,15 @@ async def _grown_log(
         run = await find_execution(services, execution_id)
         async with open_log(services, run, attempt) as log:
             number, state = log.status["attempt"], log.status["state"]
+            # The offset belongs to the attempt that the caller saw. A later attempt is new from its
+            # start.
             is_new = log.reader.size > (seen[1] if number == seen[0] or attempt else 0)
+            # An open run may start another attempt, which matters unless the caller named one.
             may_grow = state in ("running", "copying") or (before is not None and not attempt)
             if is_new or not may_grow or clock.monotonic_us() >= until_us:
                 yield run, log
                 return
+        # Opening a log is expensive, so only its size is polled until something changes.
         log_id, recheck_us = LogId(run["id"], number or 1), clock.monotonic_us() + RECHECK_US
         size = log.reader.file_size
         while clock.monotonic_us() < min(recheck_us, until_us):

@@ -162,6 +162,7 @@ def _print_log(printer: _Printer, options: _Options) -> bool:
     try:
         first = printer.lines(attempt=attempt, start=-(tail or 1), limit=1)
     except NotFound as error:
+        # An unknown path means a node of an earlier release. Any other error is about the run.
         if [detail.get("field") for detail in error.details] != ["path"]:
             raise
         if attempt or tail or grep or timestamps:
@@ -170,6 +171,7 @@ def _print_log(printer: _Printer, options: _Options) -> bool:
     start = first["lines"][0] if tail and first["lines"] else None
     if number := first["attempt"]:
         print_log(number, start)
+    # Following a run continues with each of its retries.
     while follow and not attempt and printer.wait_for_attempt(number + 1):
         number += 1
         if number > 1:
@@ -247,6 +249,7 @@ class _Printer:
             waits = self._may_grow(part["state"])
             if offset >= part["size_bytes"] and not waits:
                 break
+        # A pipe gets the exact bytes. A terminal's prompt, or more output, needs a line of its own.
         if last != b"\n" and (part["state"] == "excerpt" or self._ends_line or sys.stdout.isatty()):
             typer.echo()
         if part["notice"]:

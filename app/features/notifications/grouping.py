@@ -205,13 +205,17 @@ class Grouper:
         is_full = len(incident.jobs) >= JOBS_MAX and alert.job_id not in incident.jobs
         if is_full or incident.is_closed or incident.namespace not in ("", alert.namespace):
             return False
+        # A job that fails again must not hide in an incident that a user has already acknowledged.
         has_returned = member is not None and self._is_past(member.ended_us)
         return not (has_returned and incident.stored and incident.stored.acknowledged_us)
 
     def _with_source(self, alert: Alert) -> Alert | None:
         """Assign a workflow to the incident of its step, or a dependent to that of its upstream."""
+        # The job's rule asks for an incident of its own, or counts its failures separately.
         if alert.blocked_by and (self._is_separate(alert) or self._has_threshold(alert)):
             return None
+        # A dependent joins an incident only if the same channels get both, or its own would hear
+        # nothing.
         sources = [
             member
             for job_id in _sources(alert)
@@ -231,6 +235,16 @@ class Grouper:
         return self._routing(alert.kind, alert.job) == self._routing(kind, self._view.job(upstream))
 
     def _by_cause(self, alert: Alert) -> Alert:
+        """Return a failure's alert with the identity of the incident that it belongs to.
+
+        | The job | The alert goes to |
+        | --- | --- |
+        | is still failing in the same way | that open incident |
+        | has a rule with an incident per job | the job's own incident |
+        | has an open incident that an earlier release worded | that open incident |
+        | has had too many different causes | its latest incident, to limit the messages |
+        | has a new cause | the incident of that cause, which other jobs may share |
+        """
         earlier = [member for member in self._earlier(alert) if not member.is_blocked]
         for member in reversed(earlier):
             if not member.ended_us and self._continues(member, alert):

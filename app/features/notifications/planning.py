@@ -138,6 +138,7 @@ def _with_alerts(
 ) -> Incident:
     """Return an incident updated with alerts, or the same object if they add nothing."""
     if existing is not None and not existing.is_open:
+        # A resolved incident opens again only for something that its resolution did not cover.
         alerts = [
             alert
             for alert in alerts
@@ -156,6 +157,7 @@ def _with_alerts(
     if incident.kind in TRACKED_KINDS or (incident.kind is AlertKind.FINDING and alerts[0].job):
         incident = with_failures(incident, alerts, thresholds, now)
         last_us = max(last_us, incident.last_us)
+    # A problem that merely continues is recorded at intervals, to keep the Raft log small.
     if (
         incident is existing
         and len(jobs) == len(existing.jobs)
@@ -170,6 +172,7 @@ def _with_alerts(
         last_us=last_us,
         first_us=min(first_us, incident.first_us) if incident.first_us else UNSET,
     )
+    # A job that was only blocked by another has no cause to describe.
     own = [alert for alert in alerts if not alert.blocked_by]
     return _described(incident, own) if own else incident
 
@@ -183,10 +186,12 @@ def _described(incident: Incident, alerts: list[Alert]) -> Incident:
     if not (groups and roots and incident.is_shared):
         return incident
     group, name, title = groups[-1], incident.affected[roots[0]].name, incident.title
+    # The title names the shared cause once it affects several jobs, or is not one job's own.
     if is_common := len(roots) > 1 or group.is_general:
         names = f"{name.partition('/')[2] or 'A job'} and {counted(len(roots) - 1, 'other job')}"
         title = group.title.replace("{jobs}", names)
         title += "" if incident.namespace == "default" else f" ({incident.namespace})"
+    # `job_name` stays as it was in the messages that have been sent.
     if any(job.notified for job in incident.affected.values()):
         return structs.replace(incident, title=title)
     return structs.replace(incident, title=title, job_name="" if is_common else name)

@@ -112,6 +112,7 @@ class MessageRenderer:
         incident, message = self._incident, self._message
         lead, facts = printable(self._cause)[:CAUSE_SHOWN], self._facts
         if self._is_over and not self._is_success:
+            # A recovery recalls the problem, but leaves out the failed run's log and figures.
             problem = incident.title if incident.kind is AlertKind.ALARM else lead
             lead = f"The problem was: {problem}"
             facts = RunFacts(date=facts.date if self._dated_job else "")
@@ -137,6 +138,7 @@ class MessageRenderer:
             output=facts.excerpt if mail_to else new_lines or facts.output,
         )
         prefix = "" if self._is_success else TITLE_PREFIXES[message.news]
+        # Only Slack can send an acknowledgement back as a command.
         chats = self._view.resources("chat") if incident.is_open else ()
         has_slack = any(chat.body["service"] == "slack" for chat in chats)
         link = layout.links[0][1]
@@ -195,6 +197,7 @@ class MessageRenderer:
 
     def _job_rows(self) -> dict[str, str]:
         incident, names, blocked = self._incident, self._names, self._blocked_jobs()
+        # Once the incident is over, all of its jobs are listed together. Empty rows are not shown.
         recovered = [key for key in names if incident.recovered_us(key) and not self._is_over]
         failing = [key for key in names if key not in blocked and key not in recovered]
         joined = self._message.jobs if self._message.news is NotificationReason.UPDATED else ()
@@ -298,6 +301,7 @@ class MessageRenderer:
         incident, run, config = self._incident, self._run, self._node.config
         console, api = config.notifications.console_url, config.notifications.api_url.rstrip("/")
         rest = f"{api or config.server.http.url()}/api/v1"
+        # Without a console's address, the links lead to the REST API.
         run_url = console_page_url(console, "execution", id=run) or f"{rest}/executions/{run}"
         if self._is_success:
             return [("Run", run_url)]
@@ -314,6 +318,7 @@ class MessageRenderer:
         if incident.kind is AlertKind.FINDING:
             anomaly = incident.identity.subject
             links.append(("Anomaly", console_page_url(console, "anomalies", finding=anomaly)))
+        # After a recovery, a repair is offered only if some work is still missing.
         if self._outstanding.command if self._is_over else self._repairable_jobs():
             links.append(("Repair", console_page_url(console, "notifications", repair=incident.id)))
         return links

@@ -38,6 +38,7 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
     if not incident.is_open:
         outbox.resolve()
         return outbox.incident
+    # A channel that several rules name gets one message, with the jobs of all those rules.
     audience: dict[str, dict[JobId, None]] = defaultdict(dict)
     matches = []
     for rule in rules:
@@ -49,10 +50,12 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
                     audience[channel] |= dict.fromkeys(jobs)
     for channel, reported in audience.items():
         outbox.announce(channel, list(reported))
+    # An acknowledged or snoozed incident is neither escalated nor repeated.
     is_answered = incident.acknowledged_us or incident.is_snoozed(now)
     for rule, channels, jobs in () if is_answered else matches:
         with contained("alert rule", rule.key):
             spec, failing = rule.spec, [job for job in jobs if not incident.recovered_us(job)]
+            # All of this rule's jobs have recovered, although others keep the incident open.
             if jobs and not failing:
                 continue
             if spec.escalate_after and outbox.age(channels, failing) >= parse_duration(

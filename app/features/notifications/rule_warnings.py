@@ -54,6 +54,8 @@ def _lost_effect(spec: RuleSpec) -> tuple[str, str] | None:
         return "after", f"cannot hold back alerts with after: {spec.after}"
     if spec.quiet:
         return "quiet", "cannot hold back alerts in its quiet hours"
+    # A rule that only selects fewer alerts changes nothing, because the built-in rule sends them
+    # all. One that adds alerts, or handles them differently, has a purpose anyway.
     adds_alerts = spec.done_by or spec.longer_than or spec.objective or {*spec.on} - {*_BUILT_IN.on}
     handling = spec.escalate_to, spec.remind_every, spec.runbook, spec.incident_per_job, spec.attach
     narrows = spec.jobs or spec.tags or not spec.has_default_alerts

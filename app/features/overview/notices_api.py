@@ -77,6 +77,7 @@ def _notices(services: Services, namespace: str | None, only: set[str], limit: i
 
 
 def _entries(services: Services, namespace: str | None) -> Iterator[_Entry]:
+    # The most urgent kinds come first: incidents, approvals, reviews, anomalies, recommendations.
     view = services.view
     for incident in reversed(view.incidents()):
         for job_id in (incident.affected or incident.jobs) if incident.is_open else ():
@@ -90,6 +91,7 @@ def _entries(services: Services, namespace: str | None) -> Iterator[_Entry]:
     for job in view.jobs():
         if job.needs_review:
             yield "review", job.id, job.id, f"Version {job.version} needs approval", job.updated_at
+    # Anomalies are ordered by their harm, and then by how long they have lasted.
     longest = sorted(view.findings(), key=lambda finding: finding.first_us - finding.last_us)
     for finding in sorted(longest, key=lambda finding: HARMS.index(harm(finding))):
         if finding.state is FindingState.OPEN and not finding.is_single_slow_run:

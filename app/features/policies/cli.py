@@ -151,7 +151,9 @@ def approve(
 def _documents(context: typer.Context, source: str) -> list[dict[str, Any]]:
     """Return the policies in a file, or a policy by ID from the cluster or else the library."""
     path = Path(source)
-    if source == "-" or path.suffix or path.exists():
+    # A name with a suffix is a file even if it is missing, so that the error says so.
+    is_file = source == "-" or path.suffix or path.exists()
+    if is_file:
         try:
             documents = read_documents(path, "policy", "kind: policy")
         except InvalidDocument as error:

@@ -178,6 +178,7 @@ class Stepper:
         session = self.session
         step, state = session.step, session.state
         position = f"step {session.cursor}/{len(session.recording)}"
+        # There is no step before the first one.
         if step is None:
             self._print(f"{position}  {session.status.value}")
         else:

@@ -234,6 +234,8 @@ class ReportGenerator:
         for index, (part, source) in enumerate(definition.parts):
             if section := self._run_part(index, part, source, names[index]):
                 section = structs.replace(section, leading=part.leading)
+                # Consecutive parts with the same title form one section, but each tile stands
+                # alone.
                 is_continued = sections and not (section.tile or sections[-1].tile)
                 if is_continued and sections[-1].title == section.title:
                     section = sections.pop().joined(section)
@@ -437,6 +439,7 @@ def _draws_all_rows(part: ReportPart, query: Query) -> bool:
 def _section(
     part: ReportPart, query: Query, table_name: str, result: QueryResult, *, has_all_rows: bool
 ) -> Section:
+    # A chart that draws every row is not limited by the rows that a table can hold.
     has_limit = part.show != "chart" or not _draws_all_rows(part, query)
     if result.truncated and has_limit:
         reason = f"returns more than the {len(result.rows):,} rows that fit in a report"

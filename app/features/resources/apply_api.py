@@ -92,6 +92,7 @@ def _read_documents(body: Document) -> list[Document]:
             problems.append(Problem(f"{path}.kind", reason, one_of(kind, kinds)))
             continue
         name = key_of(kind, name_of(document))
+        # Several versions of one template may be applied together.
         name += f" {document.get('version')}" if kind == "template" else ""
         if (first := first_indexes.setdefault(name, index)) != index:
             reason = f"{name} is already defined in documents[{first}]"

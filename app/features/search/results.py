@@ -289,6 +289,8 @@ class Search:
         """Yield runs that match an ID or ID prefix, or the matching jobs' runs if requested."""
         words, queries = self._query.search_text, self._scope.queries
         if words.startswith("exe_"):
+            # A part of an ID is sought only among the latest failures, because all IDs are too
+            # many.
             exact = queries.execution(words)
             rows = (
                 [exact]
@@ -303,6 +305,7 @@ class Search:
             if with_error := self._runs_with_error(job_ids, error_words, is_asked):
                 yield from (_run_result(row, share) for row in with_error)
                 return
+        # Without a kind, a state or a period, the matching jobs are listed, but not their runs.
         if not is_asked and not self._since_us:
             return
         rows, _, self.run_count = queries.executions(

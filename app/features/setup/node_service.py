@@ -25,6 +25,7 @@ def install_node(
     options: NodeOptions, token: Token | None, worker: WorkerSetup | None, *, replace: bool = False
 ) -> None:
     """Create a cluster or join that of the token, and return once the services are ready."""
+    # A repeated installation keeps the data directory of the first.
     if stored := not options.data_dir and ServiceConfig.of_node().get("cluster.data_dir"):
         options = dataclasses.replace(options, data_dir=Path(str(stored)))
     cluster = options.load(options.new_settings()).cluster
@@ -35,6 +36,7 @@ def install_node(
     node = SystemService("chronos", data_dir, options.config, arguments)
     installed = dataclasses.replace(options, config=node.config.path)
     is_worker_ready = worker is None or worker.is_ready()
+    # Nothing has changed, and no earlier installation was interrupted.
     if is_worker_ready and node.is_current() and not (data_dir / REQUEST).exists():
         typer.echo(login_text(installed.load(None)), err=True)
         return
@@ -48,12 +50,14 @@ def install_node(
         config = installed.load(None)
         if (data_dir / CA_KEY).exists():
             renew_certificate(config)
+        # The service has no terminal, so it reads a request from one file and replies in another.
         (data_dir / RESPONSE).unlink(missing_ok=True)
         write_generated(data_dir / REQUEST, {"init": not token, "worker": bool(worker)})
     node.wait_for(data_dir / RESPONSE)
     response = read_generated(data_dir / RESPONSE)
     for name in (REQUEST, RESPONSE):
         (data_dir / name).unlink()
+    # The printed command for the next node gets the same worker options as this one.
     flags = ["--worker", *(["--users", worker.users] if worker.users else [])] if worker else []
     text = re.sub(
         r"join node\..*", lambda line: shlex.join(line[0].split() + flags), response["text"]

@@ -184,6 +184,7 @@ def _check_service_flags(
         raise SetupError("--service starts the service; leave out either it or --no-start")
     if service:
         require_systemd()
+        # A variable with a double underscore is a setting, such as CHRONOS_CLUSTER__DATA_DIR.
         if names := [name for name in os.environ if name.startswith("CHRONOS_") and "__" in name]:
             raise SetupError(
                 f"a service does not inherit {', '.join(names)}; move these settings to a file, "

@@ -37,6 +37,8 @@ class Welcome:
 
     async def run(self) -> None:
         node = self._node
+        # In a terminal, the text is printed. As a service, it is the reply to the installer's
+        # request.
         request = read_generated(node.data_dir / REQUEST)
         if not (self.is_requested or request):
             return

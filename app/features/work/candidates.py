@@ -124,16 +124,19 @@ def _as_previous(candidate: Candidate, *, will_run: bool) -> WorkRecord:
 
 
 def _is_selected(work: WorkRecord, request: RepairRequest, *, is_stale: bool) -> bool:
+    # A step is repaired through its workflow, and another region's work by that region.
     if work.cause is Trigger.WORKFLOW or work.reason_code in RAN_ELSEWHERE:
         return False
     if request.mark_wrong:
         return work.outcome is Outcome.SUCCEEDED and work.cause.has_fire_time and not work.is_wrong
     if work.is_outstanding or work.outcome is Outcome.OPEN:
         return True
+    # A success is repeated if its upstream data was replaced, or if all work was requested.
     if work.outcome is Outcome.SUCCEEDED and is_stale:
         return True
     if work.outcome is Outcome.SUCCEEDED and (request.which != "all" or request.mark_done):
         return False
+    # The rest is work that nobody misses, such as a skip, which only a wider request repeats.
     return request.which != "outstanding" and work.cause.has_fire_time
 
 

@@ -117,6 +117,7 @@ class RepairPlanner:
     def plan(self, jobs: Sequence[Job], selection: Selection) -> RepairPlan:
         """Plan the work in some jobs' time ranges, and the other jobs' work that needs it."""
         plan, jobs, request = self._plan, in_dependency_order(jobs), self._request
+        # The plan reads both the state and the history, which must describe the same moment.
         if not self._history.wait_for(plan.index, HISTORY_WAIT_S):
             raise Refused(
                 "CONFLICT", "this node's history is behind; try again, or use another node"
@@ -144,6 +145,7 @@ class RepairPlanner:
         self._contexts = contexts_of(
             self._history, {work.run for _, work, _ in selected if work.run}
         )
+        # Unless the user insists, leave out work that another start or a manual run has covered.
         if not (self._request.force or self._request.selection):
             self._redundant = redundant_starts(self._history, past, selected, self._contexts)
         if not (self._request.force or self._request.which == "all"):
@@ -153,6 +155,7 @@ class RepairPlanner:
         self._add_outputs(past, selected)
         for upstream, work in self._overwritten_results(selected):
             plan.overwritten.setdefault(upstream.id, (upstream, work))
+        # Marks run nothing, so they need not take turns.
         is_mark = request.mark_done or request.mark_wrong
         ordered = in_order(
             self._view,
@@ -241,6 +244,7 @@ class RepairPlanner:
             reason = f"the manual run {work.stand_in[0]} may have done this; if so, mark it as done"
         elif not work.cause.has_fire_time:
             reason = "started by hand or by an event"
+        # Skipped work has no run to repeat. A workflow can resume from its finished steps.
         if work.status is Status.SKIPPED:
             return Action.RUN, reason
         return Action.RESUME if job.spec.is_workflow and not is_afresh else Action.RERUN, reason
@@ -301,12 +305,9 @@ class RepairPlanner:
         job, work, _ = candidate
         earlier = self._contexts.get(work.run)
         is_repeat = earlier is not None and work.outcome is not Outcome.SUCCEEDED
-        if (
-            earlier
-            and is_repeat
-            and earlier.work == work.key
-            and not self._starts_afresh(candidate)
-        ):
+        # Repeating a loss keeps the run's inputs. Redoing a success counts as a backfill.
+        is_same_work = earlier and is_repeat and earlier.work == work.key
+        if earlier and is_same_work and not self._starts_afresh(candidate):
             context = earlier
         else:
             cause, initiator = (
@@ -320,6 +321,7 @@ class RepairPlanner:
             if work.run and not context.previous_us
             else job.spec
         )
+        # The schedule has changed since, and the period must be the one that applied then.
         if not spec.has_same_fire_times(job.spec):
             previous_us = self._view.fires_of(spec, job.id).last_before(work.fire_us) or 0
             context = structs.replace(context, previous_us=previous_us, timezone=spec.timezone)

@@ -267,6 +267,7 @@ def _preview(view: View, repair: Repair, now_us: Instant) -> schemas.RepairDetai
     ):
         if (job := view.job(item.job_id)) and item.context and not item.action.is_mark:
             shown["inputs"] = previewed_inputs(view, job, item.context)
+            # Each item shows one remark, the most important first.
             if hold := view.held_at(job, now_us):
                 shown["reason"] = f"will wait: {describe_hold(hold)}"
             elif not job.enabled and job.spec.has_schedule and item.context.cause.has_fire_time:

@@ -130,6 +130,7 @@ def requested_spans(
     services: Services, request: RepairRequest, now_us: Instant
 ) -> dict[JobId, tuple[Span, ...]]:
     """Return the time ranges of each job whose work a repair request selects."""
+    # A request names incidents, or jobs with one period, or a selection of periods for each job.
     if request.incidents:
         for name in ("jobs", "tags", "namespace", "since", "until", "selection"):
             if getattr(request, name) != RepairRequest.model_fields[name].default:

@@ -104,6 +104,7 @@ class ConnectionSettings:
             headers["Content-Type"] = "application/octet-stream"
         elif document is not None:
             arguments["json"] = document
+        # A request that asks the server to wait must not time out meanwhile.
         timeout_s = self.timeout_s + seconds_in(str(query.get("wait", "")))
         return arguments | {"timeout": self.nodes.timeout(timeout_s)}
 

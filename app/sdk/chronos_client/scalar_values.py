@@ -37,8 +37,10 @@ def encode_scalar(value: Any) -> list[Any] | None:
         return [kind.__name__, str(value)]
     if kind is timedelta:
         return ["timedelta", value.days, value.seconds, value.microseconds]
+    # pandas is recognized by name, so that it is not imported for a step that does not use it.
     is_from_pandas = kind.__module__.startswith("pandas")
     if kind is datetime or (is_from_pandas and kind.__name__ == "Timestamp"):
+        # zoneinfo calls the zone's name `key`, and pytz calls it `zone`.
         zone = getattr(value.tzinfo, "key", None) or getattr(value.tzinfo, "zone", None)
         return [kind.__name__, value.isoformat(), zone]
     if not is_from_pandas:

@@ -205,6 +205,7 @@ def _summary(value: Any, depth: int = 2) -> str:
         return str(value)
     if _is_a(value, "numpy", "ndarray"):
         return f"shape {value.shape}, {value.dtype}"
+    # `repr` of an unknown type would run the user's code, which may be slow or reveal a secret.
     if not (kind in _BRACKETS or issubclass(kind, dict)):
         return f"<{kind.__name__}>"
     if kind in _BRACKETS:

@@ -114,6 +114,7 @@ class _Writer:
         if is_a(value, "polars", "LazyFrame"):
             value = value.collect()
         path, kind = self._new_file(name, ".parquet"), type(value).__name__
+        # A GeoDataFrame is also a pandas DataFrame, so it must be checked first.
         if is_a(value, "geopandas", "GeoDataFrame"):
             value.to_parquet(path)
             return {"type": "geopandas.DataFrame", "file": path}
@@ -125,6 +126,7 @@ class _Writer:
         if is_a(value, "pyarrow", "Table"):
             import_module("pyarrow.parquet").write_table(value, path)
             return {"type": "pyarrow.Table", "file": path}
+        # An array of objects could be stored only with pickle.
         if is_a(value, "numpy", "ndarray") and not value.dtype.hasobject:
             path = self._new_file(name, ".npy")
             sys.modules["numpy"].save(path, value, allow_pickle=False)

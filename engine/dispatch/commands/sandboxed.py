@@ -121,7 +121,9 @@ class SandboxedCommand:
             ran, memory_bytes=self._memory_bytes or ran.memory_bytes, limits=limits
         )
         status = self._status()
-        if status is None and not (ran.signal or ran.timed_out or ran.error or self._reason):
+        was_stopped = ran.signal or ran.timed_out or ran.error or self._reason
+        if status is None and not was_stopped:
+            # The command left no status and nothing stopped it, so the sandbox never started it.
             return Ran(began=False, error=self._setup_error(ran), is_final=True, limits=limits)
         error = ran.error or self._reason
         return structs.replace(ran, exit_status=status, error=error, hint=self._limit_hint())

@@ -67,11 +67,13 @@ def operation_state(
         return OperationState.UNREADABLE, ""
     if not states:
         return OperationState.ABSENT, ""
+    # A response can have several state fields. One failure decides, but a success needs them all.
     for state in states:
         if _normalized(state) in FAILURE_WORDS:
             return OperationState.FAILED, state
     if all(_normalized(state) in SUCCESS_WORDS for state in states):
         return OperationState.SUCCEEDED, ""
+    # The words are the service's own, and none of them says that the work continues.
     if accepts_unknown and RUNNING_WORDS.isdisjoint(map(_normalized, states)):
         return OperationState.SUCCEEDED, ""
     return OperationState.RUNNING, ""

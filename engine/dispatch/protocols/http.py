@@ -120,6 +120,8 @@ class HttpDispatcher:
         except ValueError as error:
             raise Unsendable(str(error)) from error
         if request.bounds:
+            # A Host header can lead to another server behind the same address, so it is checked
+            # too.
             named = [line[5:].decode().strip() for line in prepared.lines if _is_host_header(line)]
             if reason := host_restriction_error(request.bounds, prepared.url, named):
                 raise Unsendable(reason, is_final=True)
@@ -127,6 +129,7 @@ class HttpDispatcher:
             raise Unsendable(reason, is_final=True)
         if prepared.webhook.signing_keys or request.server is not None:
             request = sign_request(request, prepared, self._clock.now_us())
+        # The built-in client is faster, but it handles only plain HTTP without a proxy.
         if prepared.place is None or self._proxied:
             self._curl.begin(request, prepared)
         else:

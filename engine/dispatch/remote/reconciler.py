@@ -290,6 +290,8 @@ class Reconciler:
             try:
                 result = await call()
             except Refusal as error:
+                # Once the work may exist, or after an outage, a refusal can be brief, as from a
+                # server that is starting. Giving up at once would abandon work that is running.
                 refused_s = min(refused_s, self._loop.time())
                 is_lasting = self._loop.time() - refused_s >= REFUSED_S
                 if is_lasting or not (self._may_exist or self._error):
@@ -301,6 +303,8 @@ class Reconciler:
             except (OSError, NotSent) as error:
                 is_overdue = self._loop.time() - responded_s >= UNREACHABLE_S
                 reason = str(error) or describe_error(error)
+                # Only an attempt that has created nothing can end as unsent. Any other keeps
+                # trying.
                 if not self._may_exist and (is_overdue or isinstance(error, NotSent)):
                     raise NotSent(reason) from None
                 self._note(reason)

@@ -121,8 +121,10 @@ def start_script(
     ]
     main = [_packages(lock)] if lock else []
     if has_code:
+        # The job's own modules come before any that the image has on its path.
         folders = [f"{ROOT}/{CODE}", f"{ROOT}/{CODE}/src", *([f"{ROOT}/{TOOLS}"] if lock else [])]
         main.append(f'export PYTHONPATH="{":".join(folders)}${{PYTHONPATH:+:$PYTHONPATH}}"\n')
+    # Without a directory or code, the command starts in the image's working directory.
     if directory := command.directory or (f"{ROOT}/{CODE}" if has_code else ""):
         problem = shlex.quote(f"the image has no directory {directory}")
         main.append(f"cd {shlex.quote(directory)} || fail {problem}\n")

@@ -87,6 +87,7 @@ def _changes(event: Event) -> Iterator[Change]:
         before = _document(event.before) if event.before else {}
         differences = [*_field_differences(_name(event.job), before, _document(event.job))]
         spec = event.job.spec
+        # The documents are redacted, so they are equal if only a secret has changed.
         is_hidden = (
             event.before and structs.replace(event.before.spec, written=spec.written) != spec
         )
@@ -113,6 +114,7 @@ def _changes(event: Event) -> Iterator[Change]:
     elif isinstance(event, StepSettled | FlowPrepared):
         yield from _step_marks(event)
     elif _SENTENCE_EVENT_KINDS.intersection(event.KINDS):
+        # These events have no fields to compare, so the row stores their description.
         sentence = event.to_document(EventContext(0, "", lambda _: None)).get("text", "")
         if sentence:
             yield {"of": "", "field": event.KINDS[0], "before": None, "after": _truncated(sentence)}

@@ -125,6 +125,7 @@ def _by_entry(
 ) -> dict[tuple[str, str], StepRun]:
     """Return the runs of steps by step and entry key, which survives a change of the list."""
     records, found = records_of(history, run), dict[tuple[str, str], StepRun]()
+    # A resumed run first inherits the finished steps of the earlier run.
     start = records.start
     if (start.steps or start.entries) and (earlier := repeats or _earlier_run(history, run, work)):
         for (node, key), step in _reusable(history, earlier).items():
@@ -133,6 +134,7 @@ def _by_entry(
                 found[node, key] = step
             elif key in start.entries.get(node, ()) and key in keys:
                 found[node, key] = step._replace(item=keys.index(key))
+    # The steps that ran in this run replace the inherited ones.
     for past in steps_of(history, run):
         if past.execution_id:
             key = NO_ENTRY

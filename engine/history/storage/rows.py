@@ -133,6 +133,7 @@ def _recorded_events(committed: Committed) -> Sequence[Event]:
 
 def estimate_row_count(committed: Committed) -> int:
     """Estimate how many history rows a log entry produces, without building them; 0 if none."""
+    # An entry can have thousands of events, so they are read again only for a kind that occurs.
     kinds = list(map(type, _recorded_events(committed)))
     count = sum(map(_ONE_ROW.__contains__, kinds)) + is_audited(committed)
     if ExecutionsImported in kinds:
@@ -172,6 +173,7 @@ def estimate_row_count(committed: Committed) -> int:
 
 def project(committed: Committed, rows: Rows) -> int:
     """Append the history rows of one log entry to `rows`, and return how many were added."""
+    # A row's key is the entry's index and `count`, so every node must add the rows in this order.
     head = (committed.index, committed.at)
     count = 0
     events, first_run = _recorded_events(committed), len(rows["executions"])
@@ -207,6 +209,7 @@ def project(committed: Committed, rows: Rows) -> int:
                 count += _project_label(head, count, event, rows)
         elif type(event) in _RARE:
             count += _project_rare(head, count, event, committed.actor, rows)
+    # Nodes of an earlier release are still members, and all nodes must write equal rows.
     if not committed.records_work:
         rows["executions"][first_run:] = map(without_work_columns, rows["executions"][first_run:])
     if is_audited(committed):
@@ -292,14 +295,17 @@ def _project_rare(
     elif isinstance(event, FindingChanged):
         rows["findings"].append(finding_row(head, position, event))
     elif isinstance(event, ExecutionAdded | RunPrepared):
+        # Only a replay with a changed request has a row, and its steps have none of their own.
         if event.execution.change is None or event.execution.part is not None:
             return 0
         rows["replay_changes"].append(replay_change_row(head, position, event.execution))
     elif isinstance(event, StepSettled):
+        # A waiting step gets its row when it has a result.
         if event.settled.status is StepStatus.WAITING:
             return 0
         rows["workflow_steps"].append(settled_step_row(head, position, event))
     elif isinstance(event, FlowPrepared | StepSpread):
+        # Events from earlier log levels do not name the namespace, and have no row.
         if not event.namespace:
             return 0
         rows["workflow_records"].append(make_row(head, position, record_row(event)))

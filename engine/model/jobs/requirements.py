@@ -131,11 +131,15 @@ def judge(
         elif lost := [work for work in works if not _meets(work, condition)]:
             unmet[name] = lost[0]
         elif condition in (Condition.ANY_SUCCESS, Condition.ANY_COMPLETE):
+            # This upstream job meets the condition, and one is enough.
             return Verdict()
-    if awaited and not (unmet and condition is Condition.ALL_SUCCESS):
+    # If all must succeed and one has failed, waiting for the others cannot change the result.
+    is_hopeless = unmet and condition is Condition.ALL_SUCCESS
+    if awaited and not is_hopeless:
         return Verdict(awaits=_listed(awaited))
     if not unmet:
         return Verdict()
+    # A chaos experiment is the cause only if every unmet dependency failed because of one.
     experiments = [work.experiment for work in unmet.values()]
     return Verdict(
         unmet=_listed([_describe(name, work, at) for name, work in unmet.items()]),

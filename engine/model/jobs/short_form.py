@@ -106,6 +106,7 @@ def with_full_target(document: Mapping[str, Any]) -> dict[str, Any]:
     if not (short := [name for name in ("url", "command", "host") if name in document]):
         return fields
     others = [name for name in ("webhook", "dispatch") if document.get(name) is not None]
+    # `command` and `host` describe one target together, but `url` excludes both.
     if others := others + (short[1:] if "url" in short else []):
         hint = "a job has one target; remove one of the two"
         raise InvalidDocument([Problem(short[0], f"cannot be combined with {others[0]}", hint)])
@@ -114,6 +115,7 @@ def with_full_target(document: Mapping[str, Any]) -> dict[str, Any]:
     command = document.get("command", {})
     options = dict(command) if isinstance(command, Mapping) else {"run": command}
     if "host" in short:
+        # `host` is short for the label of that name.
         if "labels" in options:
             hint = "make the host one of the labels"
             raise InvalidDocument([Problem("host", "cannot be combined with labels", hint)])

@@ -224,7 +224,11 @@ def _with_last_message(block: CauseBlock, main: _Line, previous: _Line | None) -
 def _message_after_recovery(
     lines: Sequence[_Line], index: int, usual: Collection[int]
 ) -> _Line | None:
-    """Return the last message of a program that logged an exception and then went on working."""
+    """Return the last message of a program that logged an exception and then went on working.
+
+    For example, a script logs a timeout's traceback, retries, and later exits with "no rows for
+    today". The cause is then that message. It is the exception if only routine output follows.
+    """
     later = [line for line in lines[index + 1 :] if line.content]
     if not (later and is_exception(lines[index].text)):
         return None

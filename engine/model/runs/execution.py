@@ -264,10 +264,12 @@ class Execution(Record, frozen=True, kw_only=True):
             return Reason.WORKER if self.wants else Reason.TARGET
         if self.is_waiting_for_permits:
             return Reason.CAPACITY
+        # A run that has started before, and waits for nothing else, is between two attempts.
         if self.started_us:
             return Reason.RETRY
         if self.in_queue:
             return Reason.OVERLAP
+        # The only remaining wait that sets `waited` is that for a namespace's quota of runs.
         return Reason.RATE_QUOTA if self.waited else Reason.START_TIME
 
     @property

@@ -196,13 +196,11 @@ class _Reader:
             )
             return "", "", ""
         if "/" in name and not space:
+            # The name is a full one, such as `billing/invoices`.
             space, _, name = name.partition("/")
         for field, text in (("job_name", name), ("namespace", space or "default")):
-            if (
-                not 1 <= len(text) <= NAME_MAX
-                or "/" in text
-                or not text.translate(_JOINERS).isprintable()
-            ):
+            is_printable = text.translate(_JOINERS).isprintable()
+            if not 1 <= len(text) <= NAME_MAX or "/" in text or not is_printable:
                 hint = f"use 1 to {NAME_MAX} printable characters and no slash"
                 self.add_problem(field, f"{shown(text)} is not a name", hint)
         return "", space or "default", name

@@ -486,10 +486,12 @@ def _coerce_value(variable: Variable, value: Any) -> Any:
     elif kind is VariableType.BOOLEAN:
         value = _boolean(value)
     elif kind is VariableType.ENUM:
+        # A form sends every value as text, so "5" selects the choice 5.
         value = next(
             (choice for choice in variable.choices if str(choice) == as_text(value)), value
         )
     elif not isinstance(value, str):
+        # An error message must not repeat a secret.
         label = "it" if kind is VariableType.SECRET else shown(value)
         raise _InvalidValue(f"{label} is not text", "put it in quotes")
     if isinstance(value, str):
@@ -525,10 +527,12 @@ def _check_text(variable: Variable, value: str) -> None:
         raise _InvalidValue(
             f"is longer than {limits.TEMPLATE_VALUE.maximum} characters", "shorten it"
         )
+    # The value behind a reference is not known until the job runs.
     if variable.is_reference(value):
         return
     if kind is VariableType.SECRET:
         label = "it"
+        # The user has applied an exported document, in which the secret was redacted.
         if value == HIDDEN:
             raise _InvalidValue(
                 f"{HIDDEN} is the placeholder for a redacted secret", "write the secret itself"

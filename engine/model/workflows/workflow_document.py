@@ -217,6 +217,7 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
     try:
         spec = read(document | settings | dispatch)
     except InvalidDocument as error:
+        # The user wrote the options under `config`, so the problems name that field.
         prefix = f"dispatch.{protocol}"
         raise InvalidDocument(
             replace(problem, field=problem.field.replace(prefix, "config", 1))
@@ -236,6 +237,7 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
         for field in secret_fields(spec)
     ]
     InvalidDocument.raise_if_any(problems)
+    # The workflow's own concurrency policy decides whether its runs overlap.
     return structs.replace(spec, concurrency=Concurrency.ALLOW, has_expressions=has_run_facts(spec))
 
 

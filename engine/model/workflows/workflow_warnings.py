@@ -52,9 +52,11 @@ def _undeclared_outputs(
                 other = find(name) if (name := job_run_by(spec, step)) else None
             case _:
                 continue
+        # Only a workflow declares outputs. Those of any other job are not known in advance.
         if other is None or other.target is None or not other.is_workflow:
             continue
         declared = other.target.options.get("outputs", {})
+        # Without a key, the expression reads all outputs, so any declaration will do.
         key = keys[0] if keys and isinstance(keys[0], str) else ""
         if not declared or (key and key not in declared):
             missing = f"output {key}" if declared else "outputs"

@@ -123,6 +123,7 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
         if kind == "pre_vote":
             self._answer_pre_vote(node, message)
         elif kind == "pre_vote_no":
+            # The peer has a later term. Without adopting it, this node could never win a pre-vote.
             if message["cur"] > self.raftCurrentTerm and self._SyncObj__raftState != LEADER:
                 self._SyncObj__setCurrentTerm(message["cur"], None)
         elif kind == "pre_vote_ok":
@@ -133,14 +134,18 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
             log.info("leadership declined, because this node is stopping")
         else:
             if kind == "timeout_now" and node == self._getLeader():
+                # The leader hands over, so the peers may vote although they have just heard from
+                # it.
                 self._forced, self._voters = True, set()
                 released = {"type": "released", "term": self.raftCurrentTerm + 1}
                 for peer in self._SyncObj__otherNodes:
                     self._SyncObj__transport.send(peer, dict(released))
             elif kind == "request_vote":
+                # A node that was cut off must not depose a working leader.
                 if self._has_leader_contact() and self._released != (node, message["term"]):
                     return
             elif kind == "response_vote":
+                # PySyncObj counts every response, so a repeated one would count twice.
                 if (message["term"], node) in self._voters:
                     return
                 self._voters.add((message["term"], node))

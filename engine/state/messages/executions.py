@@ -80,6 +80,7 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     only_if_undone: bool = False
 
     def required_level(self) -> tuple[int, str]:
+        # The highest level comes first, because the first match is the result.
         if self.checkpoint and self.checkpoint.marks:
             return 5, "marking a workflow step as done or skipped"
         if self.repeats:

@@ -92,6 +92,7 @@ class ApplyResources(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the required log format level. Some fields need a higher one than their kind."""
+        # The highest level comes first, because the first match is the result.
         if any(draft.kind == NAMESPACE and "allowed_machines" in draft.body for draft in self.save):
             return 7, "the field allowed_machines of a namespace"
         if any(draft.kind == "repository" and "catalogue" in draft.body for draft in self.save):

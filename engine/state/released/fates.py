@@ -100,8 +100,10 @@ def note_end(state: State, event: ExecutionEnded) -> None:
         is_awaited = fate.status is Status.PENDING and fate.runs[-1] == run.id
         other = is_same and event.status is not Status.SUCCESS and _other_run_of_work(state, run)
         if is_awaited and other:
+            # The awaited run did not succeed, but another open run of the same work still may.
             _reopen(state, other, index)
         elif is_awaited or (is_same and not other and event.decides(was_done=True)):
+            # Either the awaited run has ended, or a later repeat replaces the earlier result.
             reason = event.reason[:REASON_MAX] if event.status is Status.SKIPPED else ""
             fates[index] = structs.replace(
                 fate, status=event.status, reason=reason, experiment=run.failed_by or UNSET

@@ -39,11 +39,13 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
     last = state.last_runs.get(run.job_id)
     is_usual = run.context is UNSET and (last is None or last.released_loss is UNSET)
     if is_usual and event.status is _SUCCESS and not (run.backfill or is_injected):
+        # Most runs are plain successes of a job that has lost nothing.
         state.last_runs[run.job_id] = LastRun(run.scheduled_us, _SUCCESS)
         return
     outcome = event.outcome
     was_repaired = run.is_repeat and run.full_context.work in state.repairs
     if (run.is_repeat or run.part) and state.rules.records_repairs:
+        # The run's result replaces an earlier repair of the same work.
         if event.decides(was_done=True):
             state.repairs.pop(run.full_context.work, None)
         if event.settles_work:
@@ -51,17 +53,15 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
         record_repeated_parts(state, event)
     is_repair = run.is_repeat and _needs_repair(run) and event.settles_work and not is_injected
     if is_repair and last and last.released_loss and last.released_loss.unrepaired:
+        # The run makes up for a fire time or an event that the job had lost.
         state.last_runs[run.job_id] = _repaired(
             last, last.released_loss, event, is_again=was_repaired
         )
         return
     if run.is_repeat and not _concerns_latest_result(last, event):
-        if (
-            run.backfill
-            and outcome is Outcome.FAILED
-            and state.rules.records_losses
-            and not is_injected
-        ):
+        # A repeat of older work leaves the latest result alone, but a failed backfill is a loss.
+        is_failed_backfill = run.backfill and outcome is Outcome.FAILED and not is_injected
+        if is_failed_backfill and state.rules.records_losses:
             last = last or LastRun(run.scheduled_us, event.status)
             state.last_runs[run.job_id] = _with_lost_run(state, last, run, outcome)
         return

@@ -252,10 +252,12 @@ def _end_or_retry(
     policy, guarantee = job.spec.retry_policy, job.spec.guarantee
     is_doubtful = _is_doubtful(execution, result, context)
     if is_doubtful and guarantee is Guarantee.AT_MOST_ONCE:
+        # The target may have done the work, and a retry could do it twice.
         return end_execution(
             sender, execution, Status.UNKNOWN, _in_doubt_reason(result.error), at, result
         )
     failures = execution.failures + 1
+    # A workflow is not retried if a user stopped it, or if that could repeat a step's effect.
     if execution.id in state.flows and (obstacle := retry_obstacle(state, execution)):
         if is_stopped_by_user(state.flows[execution.id], sender):
             ended = end_execution(
@@ -267,6 +269,7 @@ def _end_or_retry(
             return end_execution(sender, execution, Status.FAILED, reason, at, result)
     is_last = _is_final_attempt(job, execution, context)
     asked_us = result.retry_after_us if context.rules.honors_retry_after else 0
+    # `asked_us` is None if the failure is permanent, so that another attempt cannot succeed.
     if failures >= policy.max_attempts or is_last or asked_us is None:
         tries = f"{failures} attempts" if failures > 1 else "its attempt"
         reason = f"{tries} failed, the last with: {result.error}"

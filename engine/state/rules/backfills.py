@@ -47,6 +47,7 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
     if refusal := caps.reject_over_limit(state, caps.BACKFILLS, {job.namespace: 1}):
         return refusal
     skips_done = backfill.skips_done and context.rules.records_repairs
+    # While a user repeats one step of a workflow, it is not known whether its fire time is done.
     for run in state.executions.values() if skips_done and job.spec.is_workflow else ():
         if run.replay_of and run.job_id != job.id and backfill.will_run(run.full_context.work):
             message = f"run {run.id} is repeating a step of one of these fire times"

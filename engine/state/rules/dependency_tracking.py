@@ -24,6 +24,7 @@ def follow(state: State, job: Job, old: Job | None) -> None:
     for name in after:
         upstream_id = job_id_by_name(state, name)
         if upstream_id not in state.awaited.users:
+            # This is the upstream job's first dependent, so its results are recorded from now on.
             state.awaited.users[upstream_id] = {}
             begin_timeline(state, state.jobs[upstream_id])
         state.awaited.users[upstream_id][job.id] = None
@@ -33,10 +34,9 @@ def follow(state: State, job: Job, old: Job | None) -> None:
     if state.records_work:
         begin_timeline(state, job)
         end_timeline(state, job.id)
-    old_dependencies, new_dependencies = (
-        old.spec.dependencies if old else None,
-        job.spec.dependencies,
-    )
+    # A changed timeout also moves the deadlines of the runs that are already waiting.
+    old_dependencies = old.spec.dependencies if old else None
+    new_dependencies = job.spec.dependencies
     longer_us = (
         new_dependencies.timeout_us - old_dependencies.timeout_us
         if old_dependencies and new_dependencies

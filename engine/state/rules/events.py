@@ -260,13 +260,16 @@ def start(state: State, command: StartBatches, context: Context) -> Decision:
     begun = 0
     for ready in command.batches:
         batch = state.batches.waiting.get(ready.id)
+        # The batch may have started, or gained events, since the leader prepared its inputs.
         if batch is None or batch.due_us > context.at or len(batch.events) != ready.events:
             continue
         job = state.jobs.get(batch.job_id)
         if job is None or batch.trigger not in state.resources:
+            # The job or the trigger was deleted while the batch waited.
             yield BatchLeft(id=batch.id)
             continue
         open_ids = state.open_by_job.get(job.id, ())
+        # The batch keeps collecting events until the job's open run has ended.
         if open_ids and job.spec.concurrency is Concurrency.FORBID:
             continue
         run = _batch_run(state, job, batch, ready)
@@ -276,6 +279,7 @@ def start(state: State, command: StartBatches, context: Context) -> Decision:
             continue
         begun += 1
         if ready.error:
+            # The inputs could not be computed. A failed run shows that, and can be repaired.
             yield ExecutionAdded(execution=run)
             yield end_execution(job, run, Status.FAILED, ready.error, context.at)
             continue

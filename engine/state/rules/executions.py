@@ -221,6 +221,8 @@ def _advance(state: State, job_id: str, next_us: Instant | None) -> None:
 def begun(state: State, event: AttemptBegun) -> None:
     """Store a running attempt. A newly scheduled run also advances the job's next fire time."""
     execution = event.execution
+    # A run that starts at its fire time has no `previous`. One that waited leaves its queues here.
+    # Each condition spares the usual run a call for a feature that it does not use.
     previous = state.executions.get(execution.id)
     if previous is None:
         state.open_by_job.setdefault(execution.job_id, []).append(execution.id)
@@ -246,6 +248,7 @@ def begun(state: State, event: AttemptBegun) -> None:
         if state.shares.quotas and not execution.is_reported:
             count_run(state, execution.job_id)
     if previous is None and (
+        # The job is on either side of a dependency.
         execution.job_id in state.awaited.users or state.jobs[execution.job_id].spec.dependencies
     ):
         note_run(state, execution, claimed=event.claimed)
@@ -280,6 +283,7 @@ def added(state: State, event: ExecutionAdded) -> None:
         update_slot_usage(state, None, execution)
     if execution.wants:
         enqueue_for_worker(state, execution)
+    # A run that waits for its dependencies does not count against a quota yet.
     if execution.after:
         update_waiting_index(state, None, execution)
     elif state.shares.quotas:

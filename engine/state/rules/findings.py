@@ -44,8 +44,10 @@ def record(state: State, command: RecordFindings, context: Context) -> Decision:
             by_detector[reported.job_id, reported.detector],
             reported,
         )
+        # The job was deleted. An imported job is not in the state either, but it has a name.
         if job is None and not reported.job_name:
             continue
+        # At the limit, known anomalies are still updated, but new ones are left out.
         if stored is None and len(state.findings) >= FINDINGS_MAX:
             continue
         if stored is None or _has_changed_enough(stored, reported):
@@ -57,6 +59,7 @@ def record(state: State, command: RecordFindings, context: Context) -> Decision:
         elif reported.group != stored.group:
             changed += 1
             yield FindingChanged(finding=replace(stored, group=reported.group), job=job)
+    # Old anomalies are forgotten sooner near the limit, so that new ones find room.
     is_crowded = context.rules.groups_anomalies and len(state.findings) > 0.9 * FINDINGS_MAX
     before = state.expiry_cutoff(CROWDED_RETENTION_US if is_crowded else ANOMALY_RETENTION_US)
     if any(_is_old(finding, before) for finding in state.findings.values()):

@@ -37,6 +37,7 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
     changed = 0
     for reported in command.incidents:
         stored = state.incidents.get(reported.id)
+        # The leader computed this update before the incident's latest change was applied.
         if stored and context.rules.ignores_outdated_incidents and _is_outdated(reported, stored):
             continue
         incident = _merged(stored, reported) if stored else reported
@@ -45,6 +46,7 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
             yield _change(state, context, incident, stored)
     if old := _expired_ids(state, state.expiry_cutoff(INCIDENT_RETENTION_US)):
         yield IncidentsForgotten(ids=old)
+    # The next leader resumes alerting from this position in the log.
     if command.alerted_index and context.rules.records_alerted_index:
         yield AlertsRecorded(index=command.alerted_index)
     return Accepted(value=changed)

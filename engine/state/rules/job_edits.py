@@ -208,11 +208,14 @@ def _save_version(
     next_us = command.handover.next_us if command.handover else command.next_us
     hands_over_periods = command.handover and job.spec.covers is not command.spec.covers
     if _keeps_position(job, command) and not hands_over_periods:
+        # The schedule is the same, so a fire time that is already due must not be passed over.
         next_us = state.next_us.get(job.id)
+    # The former version stays in the state for a canary's other runs, or for a running attempt.
     is_kept = command.canary is not None or (
         context.rules.records_attempt_versions and is_version_in_use(state, job)
     )
     former = job if is_kept else None
+    # Open runs finish in the old namespace, with the version that belonged to it.
     leaves_runs = job.namespace != changed.namespace and job.id in state.open_by_job
     if leaves_runs and context.rules.keeps_runs_in_namespace:
         former = structs.replace(job, is_last_in_namespace=True)

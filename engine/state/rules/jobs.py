@@ -130,12 +130,14 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
             return refusal
         name = full_name(new.spec.namespace, new.spec.name)
         holder = id_with_name(state, new.spec)
-        if holder is not None or name in fresh or new.id in state.jobs:
+        is_repeated_in_command = name in fresh
+        if holder is not None or is_repeated_in_command or new.id in state.jobs:
             field = "name" if len(command.jobs) == 1 else f"jobs[{position}].name"
             return name_taken(name, field)
         fresh.add(name)
     if refusal := reject_over_job_quota(state, [new.spec for new in command.jobs]):
         return refusal
+    # A job is created after those that it depends on, so that it can refer to them.
     jobs = sort_by_dependencies(state, command.jobs)
     if isinstance(jobs, Rejected):
         return jobs
@@ -196,11 +198,14 @@ def enable(state: State, command: EnableJob, context: Context) -> Decision:
     if job is None:
         return job_not_found(command.id)
     if not job.enabled and command.is_exact:
+        # The caller computed `next_us`, and it is wrong if the calendar or the job has changed
+        # since.
         refusal = reject_stale_calendar(state, job.spec.calendar, command.by_calendar)
         refusal = refusal or reject_stale_generation(job, command.generation)
         if refusal := refusal or reject_past_next_fire(command.next_us, context.at):
             return refusal
     if command.review and command.review.approves:
+        # The caller enables a job that awaits a review, and approves it in the same step.
         approval = ApproveJob(id=job.id, version=command.review.approves)
         if isinstance(result := (yield from approve(state, approval, context)), Rejected):
             return result

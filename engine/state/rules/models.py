@@ -30,6 +30,7 @@ def record(state: State, command: RecordModels, context: Context) -> Decision:
     news: set[str] = set()
     for card in command.models:
         versions = state.models.get(card.key, [])
+        # A new version of a known model needs no room. Each key gets one version for each command.
         is_room = bool(versions) or len(state.models) + len(news) < MODELS_MAX
         fits = len(_encoder.encode(card)) <= CARD_BYTES_MAX
         is_alive = not card.job_id or card.job_id in state.jobs

@@ -30,6 +30,7 @@ def save(state: State, command: SaveQuery, context: Context) -> Decision:
     if stale:
         return stale
     if stored and context.rules.ignores_unchanged_saves:
+        # Saving the same query again, as a repeated `apply` does, creates no version.
         metadata_fields = ("owner", "version", "updated_at", "updated_by")
         if replace(query, **{name: getattr(stored, name) for name in metadata_fields}) == stored:
             return Accepted(value=stored.version)

@@ -34,9 +34,12 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     if job is None:
         return job_not_found(command.job_id)
     if command.execution_id in state.executions:
+        # The command was submitted again, for example after a change of leader.
         return Accepted(value=command.execution_id)
     if refusal := reject_repeated_resume(state, command):
         return refusal
+    # The API looked for an earlier run of this request in the history. The state remembers only the
+    # latest requests, so it cannot close a larger gap between that search and now.
     searched_upto = command.known_upto if context.rules.refuses_stale_run_lookups else 0
     if searched_upto and context.index - searched_upto > REQUESTS_MAX:
         message = "the history that was searched for this run is too far behind"
@@ -44,6 +47,7 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     run = _requested_run(state, state.requested_version(job, command.version), command, context)
     if refusal := _reject_done_work(state, command, run) or _reject_start(state, job, run):
         return refusal
+    # The workflow and this repeat could otherwise both do the step's work.
     if command.repeats and not command.force and is_due_as_step(state, command.repeats.work):
         message = f"run {command.replay_of} is a step that its workflow may still repeat"
         hint = "wait for the workflow's run or backfill to end, or cancel it"
@@ -53,6 +57,7 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     is_flow = job.spec.is_workflow or not run.context
     if is_flow and (inputs or command.kept or command.checkpoint):
         yield flow_prepared_event(state, job, run.id, inputs, command.kept, command.checkpoint)
+    # Dependents accept a manual run in place of the latest fire time, unless it has other inputs.
     covers_latest = (
         context.rules.manual_runs_cover_latest_fire
         and command.trigger is Trigger.MANUAL

@@ -54,6 +54,7 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
     remaining_keys = (state.resources.keys() | saved.keys()) - set(command.delete)
     if refusal := _refusal(state, command, saved, remaining_keys):
         return refusal
+    # A new resource must not inherit the references to a deleted one of the same name.
     for referrer, key in command.outdated:
         if key in saved and key not in state.resources:
             yield from remove_references(state, key, (referrer,), context)
@@ -65,6 +66,7 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
             and (stored.body, stored.sealed) == (draft.body, draft.sealed)
             and draft.own in (None, stored.own)
         )
+        # An unchanged resource gets a new version only to record a comment.
         if stored is None or not is_equal or command.comment:
             resource = _next_version(stored, draft, context)
             yield ResourceSaved(
@@ -100,6 +102,7 @@ def _refusal(
         version = stored.version if stored else 0
         if draft.if_version is not None and draft.if_version != version:
             return _version_conflict(draft, version)
+        # A reference may name a resource that the same command creates, but none that it deletes.
         if missing_ref := next((ref for ref in draft.refs if ref not in remaining_keys), None):
             return _conflict(
                 f"{draft.key} names {missing_ref}, which is not there",
@@ -110,6 +113,7 @@ def _refusal(
             return Rejected(code="NOT_FOUND", message=f"there is no {key}", field="name")
         if refusal := reject_in_use(state, state.resources[key], state.rules, command.delete):
             return refusal
+    # A command that only deletes is allowed even if the namespace stays over its limit.
     growth = caps.resource_growth(state, saved, command.delete)
     return caps.reject_over_limit(state, caps.RESOURCES, growth) if saved else None
 

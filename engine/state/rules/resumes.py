@@ -186,17 +186,21 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     is_cancelled = event.reason_code is Reason.CANCELLED
     is_stopped = is_cancelled or (inner and is_stopped_by_user(inner, event.job))
     if is_stopped and state.rules.remembers_stopped_steps:
+        # A retry would undo the user's decision.
         flow.stopped[part.node] = flow.stopped.get(part.node, 0) + 1
     elif inner and inner.stopped:
         flow.stopped.setdefault(part.node, 0)
     if inner is None:
+        # The step is a single job. If it may have had its effect, `at_most_once` forbids a retry.
         was_cut_off = event.status is Status.CANCELLED and step.status is Status.RUNNING
         is_ambiguous = was_cut_off or event.status is Status.UNKNOWN
         if is_ambiguous and event.job.spec.guarantee is Guarantee.AT_MOST_ONCE:
             flow.in_doubt = part.node
         return
+    # The step is a sub-workflow, whose doubt passes to the enclosing run.
     if inner.in_doubt:
         flow.in_doubt = part.node
+    # If any enclosing workflow can be retried, remember which inner steps need not run again.
     enclosing = state.lineage(state.executions[part.run])
     if any(state.job_of(run).spec.retry_policy.max_attempts > 1 for run in enclosing):
         key = NO_ENTRY if part.item < 0 else _keys(flow.items[part.node])[part.item]

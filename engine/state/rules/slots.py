@@ -56,6 +56,7 @@ def update_slot_usage(state: State, before: Execution | None, after: Execution |
     """Update slot holders and queues when a run takes, waits for or releases its slots."""
     shares = state.shares
     if before is not None and before.permits:
+        # The run first leaves the queues in which it waited, or gives up the slots that it held.
         was_waiting = before.is_waiting_for_permits
         having = shares.lines if was_waiting else shares.holders
         for key in queue_keys(before.permits) if was_waiting else before.permits:
@@ -65,6 +66,7 @@ def update_slot_usage(state: State, before: Execution | None, after: Execution |
     if after is None or not after.permits:
         return
     if after.is_waiting_for_permits:
+        # The log's index is the run's position in the queue, which is the same on every node.
         for key in queue_keys(after.permits):
             shares.lines.setdefault(key, {})[after.id] = state.applied_index
     else:
@@ -94,12 +96,14 @@ def set_quotas(state: State, resource: Resource, *, gone: bool = False) -> None:
         shares.quotas[name] = dict(quotas)
     else:
         shares.quotas.pop(name, None)
+    # An open run of a job that was moved still counts for its old namespace.
     runs = [
         run
         for run in state.executions.values()
         if (state.version_before_move(run) or state.jobs[workflow_id(run.job_id)]).namespace == name
     ]
     if RUNNING in quotas:
+        # Runs that started before there was a quota take slots too, or the quota could be exceeded.
         for run in runs:
             is_here = (
                 run.is_admitted and not run.is_reported and takes_slot(state, state.job_of(run))

@@ -50,6 +50,7 @@ def record(state: State, command: RecordTargets, context: Context) -> Decision:
     circuits = [structs.replace(circuit, since_us=context.at) for circuit in opened[:capacity]]
     for circuit in command.opened:
         stored = state.circuits.get(circuit.target)
+        # An open breaker starts or stops letting trial runs through, unless a user has set it.
         if stored is not None and not stored.by and stored.is_tried != circuit.is_tried:
             circuits.append(structs.replace(stored, is_tried=circuit.is_tried))
     closed = tuple(

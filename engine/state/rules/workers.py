@@ -369,6 +369,7 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
         worker = state.workers.known.get(name)
         if worker is None or not worker.is_silent(at):
             continue
+        # A silent worker first loses the runs that another worker can take, and later all of them.
         is_over = at - worker.heard_us > WORKER_EXPIRY_US
         lost_runs = runs[name] if is_over else reassignable_runs(state, runs[name], at)
         ended += yield from _lose(state, lost_runs, f"the worker {name} was silent", context)
@@ -376,6 +377,7 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
             yield WorkerGone(worker=structs.replace(worker, is_lost=True), is_over=is_over)
     for attempt in command.attempts:
         execution = state.executions.get(attempt.execution_id)
+        # The attempt has ended since the leader found it overdue.
         if execution is None or execution.attempt != attempt.attempt:
             continue
         job = state.dispatched_version(execution)
@@ -383,11 +385,13 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
             yield end_execution(job, execution, Status.FAILED, reason, at)
             ended += 1
             continue
+        # The lease was renewed in the meantime.
         if not (error := lease_expiry_reason(execution, at)):
             continue
         ended += 1
         dispatched = state.dispatched_version(execution)
         if context.rules.leases_commands and is_on_node(execution, dispatched):
+            # The node that ran the command is gone, so the attempt was lost and did not time out.
             yield from lose_attempt(state, execution, context)
         else:
             if context.rules.names_exceeded_timeouts:

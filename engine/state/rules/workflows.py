@@ -71,6 +71,7 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
     begun: list[str] = []
     for spread in command.spreads:
         flow = state.flows.get(spread.run)
+        # A fan-out's entries are recorded once, even if two leaders have both computed them.
         if flow and spread.node in flow.ready and spread.node not in flow.items:
             workflow = state.dispatched_version(state.executions[spread.run])
             yield StepSpread(
@@ -80,6 +81,7 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
             )
     for settled in command.settled:
         flow = state.flows.get(settled.run)
+        # The run has ended, or the step already has a result.
         if flow is None or not (settled.node in flow.ready or settled.node in flow.waits):
             continue
         yield from _apply_step_result(state, settled, context)
@@ -117,13 +119,17 @@ def _start_step(
 ) -> Generator[Event, None, list[str]]:
     """Start a workflow step as a run of its job, if the job's concurrency allows it."""
     flow, run = state.flows.get(going.run), state.executions.get(going.run)
+    # The leader decided from an earlier state, so each check below ignores an outdated start.
     if flow is None or run is None or going.node not in flow.ready:
         return []
     if run.status is not Status.RUNNING and context.rules.holds_steps_until_retry:
         return []
     items = flow.items.get(going.node)
-    if (items is None) != (going.item < 0) or (items and going.item not in items.left):
+    is_fan_out, names_entry = items is not None, going.item >= 0
+    has_entry_started = items and going.item not in items.left
+    if is_fan_out != names_entry or has_entry_started:
         return []
+    # A step either has its own target, or runs another job, which may have been deleted.
     is_own = is_step(going.job_id)
     job = (
         step_job(state.dispatched_version(run), going.node)
@@ -135,6 +141,7 @@ def _start_step(
         lost = InternalStepResult(going.run, going.node, StepStatus.FAILED, error=error)
         yield from _apply_step_result(state, lost, context)
         return []
+    # The step stays ready until the job's other runs have ended.
     if blockers(state, job, run):
         return []
     identity = step_execution_id(run.id, run.attempt, going.node, going.item)
@@ -163,6 +170,7 @@ def _start_step(
     event = begin_attempt(state, execution, {}, context)
     if event is not None:
         yield event
+    # With `on_full: skip`, a step that found its semaphore full ends instead of waiting.
     may_skip = is_own and job.spec.semaphores and job.spec.on_full is WhenFull.SKIP
     if may_skip and (queued := state.executions[identity]).is_waiting_for_permits:
         reason = f"no room: it would have waited for {queued.waited}"
@@ -208,9 +216,10 @@ def _finish_run(
         return
     graph = graph_of(state.dispatched_version(execution))
     failed = flow.unhandled_failures(graph)
+    # Steps are undone only after the last attempt, because a retry builds on their work.
+    may_undo = (failed or flow.abort) and not flow.is_draining
     if (
-        (failed or flow.abort)
-        and not flow.is_draining
+        may_undo
         and _is_last_attempt(state, execution)
         and next_step_to_undo(flow, graph, state.rules)
     ):
@@ -218,6 +227,7 @@ def _finish_run(
         return
     outcome, error = AttemptOutcome.SUCCESS, ""
     if flow.abort:
+        # A cancellation or a timeout remains the cause, even if a cleanup step failed afterwards.
         outcome, error = flow.abort
         cleanup = [name for name in flow.failed if name in graph.cleanup]
         if cleanup and not flow.is_draining:
@@ -235,6 +245,7 @@ def _finish_run(
     )
     if outputs is not None:
         result = _with_outputs(result, outputs)
+    # A step's server did not confirm that it has stopped, so the work may yet succeed.
     may_still_run = flow.unconfirmed and outcome is not AttemptOutcome.SUCCESS
     if may_still_run and _ends_in_doubt(state, execution):
         result = structs.replace(
@@ -242,6 +253,7 @@ def _finish_run(
         )
         yield from end_as_unknown(state, execution, result, context)
         return
+    # The workflow shows the cause of its first failed step as its own.
     if failed and not flow.abort and (line := flow.steps[failed[0]].cause_line):
         result = structs.replace(result, report=AttemptReport(cause_line=line))
     yield from finish_attempt(state, execution, result, context)

@@ -117,14 +117,17 @@ def _take_bounds(phrase: Clause, now: datetime) -> tuple[datetime | None, dateti
         starts = midnight(first_day + timedelta(days=start.is_excluded))
     first = starts or now
     if end := phrase.take(EndDate):
+        # One phrase gave both dates, as a period that should repeat every year.
         if start and start.text == end.text and Interval(1, "year") in phrase.terms:
             raise UnclearPhrase(
                 "a period that repeats every year must consist of whole months",
                 example="every day at 9am from March to May",
             )
         last_day = resolve_date(end.date, max(first, now).date())
+        # Without a start, an end date that has no year is its next occurrence.
         if not start and last_day.year > now.year:
             last_day = resolve_upcoming_date(end.date, now.date())
+        # The start has passed this year but the end has not, so the user may mean either year.
         if first.year > now.year and last_day != resolve_date(end.date, now.date()):
             raise UnclearPhrase(
                 "in which year does the period begin? Add the years to its dates",
@@ -132,6 +135,7 @@ def _take_bounds(phrase: Clause, now: datetime) -> tuple[datetime | None, dateti
             )
         ends = midnight(last_day + timedelta(days=not end.is_excluded))
     elif lifetime := phrase.take(Lifetime):
+        # Months and years differ in length, so they are counted on the calendar.
         if lifetime.unit in UNIT_SECONDS:
             ends = first + timedelta(seconds=lifetime.count * UNIT_SECONDS[lifetime.unit])
         else:

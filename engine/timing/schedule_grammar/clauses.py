@@ -81,6 +81,7 @@ def split_alternatives(terms: Sequence[Term], *, is_one_job: bool) -> list[Claus
             terms[times[0] : times[-1]],
             terms[times[-1] + 1 :],
         )
+        # "on weekdays at 9am and 5pm": each time gets all the other terms.
         is_one_list = all(isinstance(term, Time | And | Comma) for term in listed)
         if is_one_list and not (_DAYS in _groups(before) and _DAYS in _groups(after)):
             return [
@@ -90,6 +91,7 @@ def split_alternatives(terms: Sequence[Term], *, is_one_job: bool) -> list[Claus
                     [*before, terms[index], *after], is_one_job=is_one_job
                 )
             ]
+    # Leading terms apply to the later alternatives too, and trailing terms to the earlier ones.
     segments = _segments(terms)
     for earlier, later in pairwise(segments):
         shared = [index for index, term in enumerate(earlier) if _group(term) in _groups(later)]
@@ -97,6 +99,7 @@ def split_alternatives(terms: Sequence[Term], *, is_one_job: bool) -> list[Claus
     for later, earlier in pairwise(reversed(segments)):
         shared = [index for index, term in enumerate(later) if _group(term) in _groups(earlier)]
         earlier.extend(later[shared[-1] + 1 :] if shared else [])
+    # Alternatives that restrict different things are probably separate schedules.
     shapes = {frozenset(_groups(filter(_restricts, segment))) for segment in segments}
     if len(shapes) > 1 and not (is_one_job and all({_DAYS, _TIME} <= shape for shape in shapes)):
         raise UnclearPhrase(SEVERAL_SCHEDULES, example="every weekday at 9am and 5pm")
@@ -114,6 +117,7 @@ def _segments(terms: Sequence[Term]) -> list[list[Term]]:
             continue
         current = segments[-1]
         is_repeated = _kind(term) in map(_kind, current)
+        # Two kinds of time, as in "at 9am and every hour", may be one schedule or two.
         if follows_and and not is_repeated and _group(term) == _TIME and _TIME in _groups(current):
             raise UnclearPhrase(SEVERAL_SCHEDULES, example="every weekday at 9am and 5pm")
         if follows_and and not isinstance(term, Excluded) and _group(term) in _groups(current):
@@ -121,6 +125,7 @@ def _segments(terms: Sequence[Term]) -> list[list[Term]]:
         elif isinstance(previous, Comma) and _is_second_frequency(current, term, following):
             segments.append(_with_own_times([term]))
         elif is_repeated and not isinstance(term, Excluded):
+            # A term that is merely written twice starts no alternative.
             if term not in current:
                 is_separated = isinstance(previous, Comma)
                 start = len(current) if is_separated else _start_of_alternative(current, term)

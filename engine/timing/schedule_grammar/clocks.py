@@ -69,10 +69,13 @@ def _with_halves(start: Clock, end: Clock) -> tuple[Clock, Clock]:
     crosses_twelve = (start.hour % 12, start.minute) >= (end.hour % 12, end.minute)
     opposite = {"am": "pm", "pm": "am"} if crosses_twelve else {"am": "am", "pm": "pm"}
     if not start.half and not end.half and start.hour in (7, 8, 9) and end.hour < start.hour:
+        # "9 to 5" means office hours.
         return start._replace(half="am"), end._replace(half="pm")
     if not start.half and end.half:
+        # "9 to 5pm" crosses noon, and "1 to 5pm" does not.
         return start._replace(half=opposite.get(end.half, "24" if end.half == "24" else "")), end
     if start.half == "24" and not end.half:
+        # "09:00 to 5" ends in the afternoon, but "22:00 to 5" ends in the morning.
         is_afternoon = end.hour < start.hour <= 12
         return start, end._replace(half="pm" if is_afternoon else "24")
     if start.half and not end.half:

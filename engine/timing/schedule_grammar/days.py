@@ -102,6 +102,7 @@ def _take_listed_days(clause: Clause) -> Days:
     is_monthly = any(
         isinstance(term, Interval) and term.unit in _PERIOD_MONTHS for term in clause.terms
     )
+    # "every second Friday" can mean every two weeks, unless the phrase mentions months.
     if nth and not (nth.is_certain or is_monthly or months):
         day = _describe_nth_weekday(nth.values[0])
         raise UnclearPhrase(
@@ -148,6 +149,7 @@ def _within_period(days: Days, period: Interval, start: date | None, has_time: b
     has_day, has_months = not days.is_every_day, days.months != ALL_MONTHS
     if not has_day:
         _require_default_day(period.unit, start, has_time)
+        # No day is named, as in "every quarter", so it is the start date's day or the 1st.
         days = days._replace(month_days=frozenset({str(start.day if start else 1)}))
     if length == 1 or (has_months and period.unit == "year"):
         return days
@@ -157,12 +159,14 @@ def _within_period(days: Days, period: Interval, start: date | None, has_time: b
         raise UnclearPhrase(
             "in which month should the job run?", example="every year on March 1 at 9am"
         )
+    # "the last day of each quarter" is in the period's last month, and "the 5th" in its first.
     from_end = {"L" in value for value in days.month_days | days.nth_weekdays}
     if has_day and (period.unit == "quarter" or period.is_scope):
         if len(from_end) > 1:
             raise does_not_fit(period)
         first = length if True in from_end else 1
     else:
+        # "every 2 months" counts from the month of the start date, or from January.
         first = (start.month - 1) % length + 1 if start else 1
     return days._replace(months=frozenset(range(first, 13, length)))
 

@@ -58,8 +58,10 @@ def one_time_schedule(phrase: Clause, now: datetime) -> str:
 def _take_moment(phrase: Clause, now: datetime) -> datetime:
     delay = phrase.take(Delay)
     if delay and delay.seconds % UNIT_SECONDS["day"]:
+        # "in 3 hours" is elapsed time, even if the clocks change meanwhile.
         return now.astimezone(UTC) + timedelta(seconds=delay.seconds)
     if delay and not phrase.has(Time):
+        # "in 2 days" keeps the local time of day.
         return now + timedelta(seconds=delay.seconds)
     day = now.date() + timedelta(seconds=delay.seconds) if delay else _take_day(phrase, now.date())
     at, part = phrase.take(Time), phrase.take(DayPart)
@@ -68,6 +70,7 @@ def _take_moment(phrase: Clause, now: datetime) -> datetime:
         raise UnclearPhrase("at what time should the job run?", example="tomorrow at 9am")
     hour, minute = divmod(minute_of_day(at.clock, part), 60)
     moment = datetime.combine(day or now.date(), time(hour, minute, at.clock.second), now.tzinfo)
+    # "Friday night at 1" is on Saturday. Without a day, a time that has passed is tomorrow's.
     is_after_midnight = part == DayPart("night") and hour < NIGHT_END_HOUR
     is_tomorrow = is_after_midnight or at.clock.hour == 24 if day else moment <= now
     return moment + timedelta(days=is_tomorrow)

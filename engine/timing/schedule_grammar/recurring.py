@@ -117,6 +117,7 @@ def _split_outside_business_hours(clause: Clause) -> list[Clause]:
 
 def _pattern_of(clause: Clause, start: date | None) -> _Pattern:
     if whole_day := clause.take(Interval, lambda term: term == Interval(24, "hour")):
+        # "every 24 hours" means daily, and needs a time of day.
         if not clause.has(Time):
             raise UnclearPhrase(
                 "at what time of day should the job run?", example="every day at 9am"
@@ -134,6 +135,7 @@ def _pattern_of(clause: Clause, start: date | None) -> _Pattern:
     is_interval = bool(times and times.is_interval)
     days = take_days(clause, start, has_time=times is not None, is_interval=is_interval)
     clause.close()
+    # "Friday night at 1" could run on Friday or on Saturday.
     if is_night and times and not days.is_every_day and min(times.minutes) < NIGHT_END_HOUR * 60:
         raise UnclearPhrase(
             "a time after midnight is on the next day; name the day on which the job runs, with a "
@@ -158,6 +160,7 @@ def _require_recurrence(clause: Clause, start: date | None) -> None:
     if clause.has(Interval, ClockValues, MonthDays, NthWeekdays, BusinessHours):
         return
     first = clause.terms[0] if clause.terms else None
+    # Chronos's own descriptions begin with a time such as "09:00", and always repeat.
     is_described = isinstance(first, Time) and len(first.text) == 5 and first.text[2] == ":"
     weekdays = next((term for term in clause.terms if isinstance(term, Weekdays)), None)
     if weekdays:
@@ -187,6 +190,8 @@ def _add(patterns: list[_Pattern], new: _Pattern) -> None:
 
 
 def _merged(old: _Pattern, new: _Pattern) -> _Pattern | None:
+    # Two patterns fit into one cron expression only if they differ in a single respect: the
+    # minutes, the seconds, the months or the days.
     days, times = old
     both = times._replace(extra_runs=times.extra_runs | new.times.extra_runs)
     if days == new.days and times.seconds == new.times.seconds:
@@ -221,13 +226,16 @@ def _implied_by(frequency: Frequency, phrase: Clause) -> list[Term]:
         "month": (MonthDays, NthWeekdays),
         "year": (Months,),
     }
+    # In "twice a day at 9am and 5pm", the phrase lists the runs itself.
     if count == 1 or phrase.has(*listed.get(unit, ())):
         return [Interval(1, unit, text=frequency.text)]
     if count and unit in ("minute", "hour", "day") and UNIT_SECONDS[unit] % count == 0:
+        # "4 times a day" means every 6 hours.
         spaced = interval_of(Fraction(UNIT_SECONDS[unit] // count), "second")
         return [Interval(spaced.count, spaced.unit, text=frequency.text)]
     if count and unit == "year" and 12 % count == 0:
         return [Interval(12 // count, "month", text=frequency.text)]
+    # Weeks and months cannot be divided evenly into days.
     if unit in ("week", "month"):
         raise UnclearPhrase(
             f"on which days of the {unit} should the job run?",

@@ -91,12 +91,14 @@ def take_times_of_day(clause: Clause) -> TimesOfDay | None:
     end = clause.take(EndIncluded) if _has_window(clause) else None
     window = _take_window(clause, part, intervals, is_frequent, end)
     times = _repeating_times(intervals, fields, window, is_frequent)
+    # "from 9am to 5pm" may or may not include 5pm. That matters only if a run falls on it.
     if window.is_end_included is None and _has_run_at_end(times, window):
         raise _end_question("should it also run at", window)
     times = _within(times, window._replace(is_end_included=window.is_end_included is not False))
     while exclusion := _take_time_exclusion(clause):
         excluded = _excluded_window(exclusion, times, is_frequent, end)
         remaining = _within(times, excluded, is_kept=False)
+        # An exclusion that removes all runs, or none, is probably a mistake.
         if not remaining.minutes or remaining == times:
             raise does_not_fit(exclusion)
         times = remaining
@@ -152,6 +154,7 @@ def _take_window(
         is_exact = _is_exact_end(stop.clock, length)
         if end or (first + length) % 60 or not is_frequent:
             return _Window(first, length, end.is_included if end else True, is_exact)
+        # In "every 15 minutes from 9am to 5pm", None leaves open whether 5pm has a run.
         return _Window(first, length, None if is_exact else True, is_exact)
     if part:
         raise UnclearPhrase(
@@ -163,6 +166,7 @@ def _take_window(
         first, hours = minute_of_day(start.clock), intervals.get("hour")
         step = hours.count * 60 if hours else intervals.get("minute", Interval(0, "")).count
         is_described = start.text.startswith("starting at 0") and start.text.endswith("m")
+        # A start within the first interval only shifts the runs. A later one needs an end.
         if first >= step and not is_described:
             raise UnclearPhrase("until what time of day should it run?", ("until 23:59",))
         return _Window(first, DAY_MINUTES - 1 - first)

@@ -160,6 +160,7 @@ def _worker_of(view: View, host: str, body: _Adopt) -> Worker:
     if not workers:
         message = f"no worker with host={host} is connected for the namespace {body.namespace}"
         raise Refused("CONFLICT", f"{message}; start one")
+    # Workers on one machine have the same boot ID.
     if len({worker.machine.boot_id for worker in workers if worker.machine}) > 1:
         message = f"the workers of several machines have the label host={host}"
         raise Refused("CONFLICT", f"{message}; give each its own")
@@ -167,6 +168,7 @@ def _worker_of(view: View, host: str, body: _Adopt) -> Worker:
         message = f"the worker {outdated[0]} is too old to watch crontabs"
         raise Refused("CONFLICT", f"{message}; upgrade and restart it")
     worker = workers[0]
+    # Another root directory, as in a test or a mounted image, may be readable without root.
     if body.root == "/" and worker.machine and worker.machine.users[:1] != ("root",):
         message = f"the worker {worker.name} cannot read all crontabs"
         raise Refused("CONFLICT", f"{message}; start it as root")

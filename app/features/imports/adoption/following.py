@@ -57,6 +57,7 @@ class Following:
         try:
             result = adopt_machine(client, options, self._crontabs, dry_run=True)
         except ApiError as error:
+            # A node of an earlier release does not have the route.
             if error.status == HTTPStatus.NOT_FOUND:
                 refuse("this cluster cannot follow crontabs yet; upgrade its nodes and workers")
             raise
@@ -67,6 +68,7 @@ class Following:
         for text in self._listing(result["lines"]):
             write(text)
         for row in result["lines"]:
+            # An existing job was edited in Chronos, and following its line would undo that.
             if replaced := [name for name in row["changes"] if name in _DECISIVE_FIELDS]:
                 print_warning(f"{row['job']} gets the {' and '.join(replaced)} of its line")
         lookups = find_programs(options.root, self.lines, cron)

@@ -162,6 +162,7 @@ class _Reader:
         """Return why cron refuses a file, or "". `link` describes the entry in the folder."""
         owners = set(self._root_uids)
         if user:
+            # A user's crontab must be in this cron's spool, and belong to that user or to root.
             spools = CRONIE_SPOOLS if self._is_cronie else DEBIAN_SPOOLS
             if str(file.parent.relative_to(self._root)) not in spools:
                 return f"the crontabs of users belong in /{spools[0]}"
@@ -172,6 +173,7 @@ class _Reader:
             return f"it does not belong to {user or 'root'}"
         if self._is_cronie:
             return _why_cronie_ignores(user, status)
+        # Debian's cron follows a link only for a system crontab, and only if root owns the link.
         if stat.S_ISLNK(link.st_mode) and (user or link.st_uid not in self._root_uids):
             return "it is a symbolic link" + ("" if user else " that does not belong to root")
         return _why_debian_ignores(file.name, user, status)

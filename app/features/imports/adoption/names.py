@@ -26,10 +26,13 @@ def line_names(path: str, owner: str, entries: Sequence[Entry]) -> list[str]:
     for entry, program in zip(entries, _distinct_programs(entries), strict=True):
         folder = next((name for name in PERIODIC if name in entry.command), "")
         if given := _ANSIBLE_NAME.fullmatch(entry.comment):
+            # Ansible writes the task's name into a comment above the line.
             name = given[1]
         elif folder and job_name(entry.command) == "run-parts":
+            # The line runs a folder such as cron.daily.
             name = folder
         elif package and len(entries) == 1:
+            # A package's only line is named after its file, such as `certbot`.
             name = package
         else:
             name = program if program.startswith(package) else f"{package}-{program}"

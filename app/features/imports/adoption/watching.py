@@ -41,6 +41,7 @@ def adoption_alarms(view: View, adoption: Adoption) -> Iterator[Alarm]:
         return Alarm(code, message, subject, adoption.namespace)
 
     if watching_worker(view, adoption) is None:
+        # The machine has a worker, but not the one that was trusted with its crontabs.
         if any(f"host={host}" in worker.labels and not worker.is_lost for worker in view.workers()):
             yield alarm(
                 AlarmCode.CRONTABS_NOT_WATCHED,
@@ -62,6 +63,7 @@ def adoption_alarms(view: View, adoption: Adoption) -> Iterator[Alarm]:
             f"{', '.join(files[:FILES_NAMED])}{more}; to apply that, run {command} there, with "
             "--follow to apply all later changes too",
         )
+    # A file with several bad lines raises one alarm.
     by_file = groupby(status.problems if adoption.follows else (), lambda problem: problem.file)
     for file, (first, *others) in islice(by_file, FILE_ALARMS_MAX):
         subject = f"line {first.line} of {file}" if first.line else file

@@ -226,7 +226,9 @@ def _error_for_response(response: httpx.Response, login: dict[str, str]) -> Exce
     if body.get("reason") == "AlreadyExists":
         return AlreadyExists(reason)
     description = f"the API server returned {status}: {reason}"
-    if status in (409, 429) or (status == 403 and QUOTA_EXCEEDED in reason):
+    # A full quota has the same status as a missing permission, but it passes when other Jobs end.
+    is_over_quota = status == 403 and QUOTA_EXCEEDED in reason
+    if status in (409, 429) or is_over_quota:
         wait = response.headers.get("retry-after", "")
         return Throttled(description, int(wait) if wait.isdecimal() else 0)
     if status in (408, 410) or status >= 500:

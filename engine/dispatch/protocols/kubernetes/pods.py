@@ -89,20 +89,24 @@ def pod_of(resource: Json, first: str) -> Pod:
 
 def _with_container(pod: Pod, entry: Json, *, is_main: bool, may_fail: bool) -> Pod:
     state, name = entry.get("state", {}), entry["name"]
+    # A container that is being restarted has its last exit in `lastState`.
     ended = state.get("terminated") or entry.get("lastState", {}).get("terminated", {})
     code = ended.get("exitCode", 0) if may_fail else 0
     if "running" in state:
         pod = pod._replace(running=pod.running | {name})
     elif "terminated" in state:
         pod = pod._replace(exits=(*pod.exits, (name, ended.get("exitCode", 0))))
+    # The log of another container than the main one is read only if that container has failed.
     if (is_main or code) and (ended or "running" in state):
         pod = pod._replace(logs=(*pod.logs, Log(pod.name, name, entry["restartCount"])))
+    # The termination message holds the values that the run reported, and is not an error.
     if is_main and _VALUES.match(message := ended.get("message") or ""):
         pod, ended = pod._replace(values=message), ended | {"message": ""}
     if code and not pod.error:
         error = describe_condition(ended, f"exit status {code}")
         pod = pod._replace(exit_status=code, error=error if is_main else f"{name}: {error}")
     if reason := describe_condition(waiting := state.get("waiting", {})):
+        # Some reasons for waiting never pass, so the attempt fails instead of timing out.
         fatal = reason if waiting.get("reason") in PERMANENT_REASONS else pod.fatal_error
         pod = pod._replace(waits_for=reason, fatal_error=fatal)
     return pod

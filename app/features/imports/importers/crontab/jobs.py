@@ -328,6 +328,7 @@ class Converter:
         return {"webhook": {"url": url, "method": options.method or method}}
 
     def _notes(self, entry: Entry) -> Iterator[str]:
+        # The usual mistake is `date +%F`, whose percent sign cron takes for the end of the command.
         if entry.stdin is not None and _is_incomplete(entry.command):
             yield r"is cut short at an unescaped %, as in cron; write \% for a percent sign"
         elif entry.stdin is not None:
@@ -352,6 +353,7 @@ class Converter:
             yield "starts on time, without the RANDOM_DELAY"
         if self._zone and self._zone != self._machine_zone:
             yield f"follows CRON_TZ as cronie does; Debian's cron uses {self._machine_zone} instead"
+        # Only a job that runs as under cron, on a named machine, learns of that machine's boot.
         if is_reboot(entry.schedule) and not (target.get("as_cron") and self.options.place.labels):
             yield "runs when Chronos starts, not when the machine boots, and has a timeout"
         elif not entry.schedule.startswith("@") and "H" in re.findall(r"\w+", entry.schedule):

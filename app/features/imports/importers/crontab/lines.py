@@ -219,6 +219,7 @@ def _entry(
         hint = "start the line with five fields, or with a shortcut such as @daily"
         raise _LineError(f"does not consist of {expected}", hint)
     written, user = " ".join(words[:fields]), "".join(words[fields:])
+    # The word after the schedule looks like another field, as in a schedule with seconds.
     if _FIELD.fullmatch(sixth := user or re.split(r"[ \t]", rest, maxsplit=1)[0]):
         raise _LineError(
             f"has six fields, but cron accepts five and would run {sixth!r} as the command",
@@ -227,6 +228,7 @@ def _entry(
     if user and not USER.fullmatch(user):
         hint = "use --no-system if the crontab has no user field"
         raise _LineError(f"{user!r} is not a valid user name", hint)
+    # cronie accepts -n before the command, to mail the output only after a failure.
     mail_option = _MAIL_OPTION.match(rest) if is_cronie else None
     rest = rest[mail_option.end() :] if mail_option else rest
     if rest.startswith("-"):

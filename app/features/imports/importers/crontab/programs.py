@@ -113,15 +113,18 @@ class _Shell:
         text, quote = "", ""
         for part in _PART.finditer(re.sub(r"^~(?=/|$)", "${HOME}", word)):
             if part["other"] in ("'", '"') and quote in ("", part[0]):
+                # A quote opens or closes, unless it is inside quotes of the other kind.
                 quote = "" if quote else part[0]
             elif quote == "'":
                 text += part[0]
             elif code := part["code"]:
+                # A command substitution starts programs of its own, but arithmetic does not.
                 if not code.startswith("$(("):
                     self._subshell(code.removeprefix("$")[1:-1])
                 text += _UNKNOWN
             elif name := part["name"]:
                 value = self.variables.get(name.strip("{}"), _UNKNOWN)
+                # The shell would split an unquoted value with spaces into several words.
                 text += _UNKNOWN if " " in value and not quote else value
             else:
                 is_special = part[0] == "$" or (part[0] in "*?~" and not quote)
@@ -151,6 +154,7 @@ class _Shell:
     def _start(self, name: str, arguments: list[str]) -> None:
         program = posixpath.basename(name)
         if program in ("test", "[", "[["):
+            # A line that first tests for a program, as packages' lines do, may lack that program.
             pairs = pairwise(arguments)
             self.tested |= {
                 self._absolute(file) for test, file in pairs if test in ("-x", "-f", "-e")
@@ -160,6 +164,7 @@ class _Shell:
                 if not other.startswith("-") and other not in _BUILTINS:
                     self.tested.update(self._add(other))
         elif name not in _BUILTINS:
+            # These words belong to the shell, and only start the program after them.
             if name not in ("command", "exec", "time"):
                 self._add(name)
             if program in ("sh", "bash", "dash") and len(arguments) > 1 and arguments[0] == "-c":
