@@ -75,12 +75,12 @@ class VisibleHistory:
 
     Args:
         history: the node's whole history.
-        sight: what the caller may see.
+        visibility: what the caller may see.
     """
 
-    def __init__(self, history: Readable, sight: Visibility):
+    def __init__(self, history: Readable, visibility: Visibility):
         self._full_history = history
-        rows = {name: sight.rows(name) for name in FILTERED_TABLES}
+        rows = {name: visibility.rows(name) for name in FILTERED_TABLES}
         self._views = ";".join(
             # trusted SQL
             f"CREATE TEMP VIEW {name} AS SELECT {COLUMNS.get(name, '*')} "  # noqa: S608

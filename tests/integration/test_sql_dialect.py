@@ -78,9 +78,9 @@ def test_a_statement_gives_the_result_of_plain_duckdb(sandbox, plain, statement,
     expected = plain.sql(statement).to_arrow_table()
     if any(call in statement for call in REFUSED):
         with pytest.raises(InvalidDocument, match="which is not allowed"):
-            sandbox.query(statement, 1, sight=CALLERS[caller])
+            sandbox.query(statement, 1, visibility=CALLERS[caller])
         return
-    result = sandbox.query(statement, 10_000, "arrow", sight=CALLERS[caller])
+    result = sandbox.query(statement, 10_000, "arrow", visibility=CALLERS[caller])
     assert pa.ipc.open_stream(result.data).read_all() == expected
 
 
@@ -98,7 +98,7 @@ def test_cause_is_that_of_the_run_unless_it_has_another_meaning(
 ):
     statement += " ORDER BY ALL"
     expected = plain.sql(statement.format(meaning)).to_arrow_table()
-    result = sandbox.query(statement.format("cause"), 10_000, "arrow", sight=CALLERS[caller])
+    result = sandbox.query(statement.format("cause"), 10_000, "arrow", visibility=CALLERS[caller])
     assert expected.num_rows
     assert pa.ipc.open_stream(result.data).read_all() == expected
 
@@ -109,7 +109,7 @@ def test_an_alias_wins_over_every_added_column(sandbox, table, caller):
     for name in ADDED_COLUMNS[table]:
         rows = f"(SELECT 1) LEFT JOIN {table} ON true"
         statement = f"SELECT DISTINCT 7 AS {name} FROM {rows} WHERE {name} = 7"
-        result = sandbox.query(statement, 10, "arrow", sight=CALLERS[caller])
+        result = sandbox.query(statement, 10, "arrow", visibility=CALLERS[caller])
         assert pa.ipc.open_stream(result.data).read_all().to_pylist() == [{name: 7}]
 
 
@@ -127,6 +127,8 @@ def test_an_alias_wins_over_every_added_column(sandbox, table, caller):
 def test_added_columns_remain_readable(sandbox, plain, statement, meaning, caller):
     statement += " ORDER BY ALL"
     expected = plain.sql(statement.format(meaning)).to_arrow_table()
-    result = sandbox.query(statement.format("warnings"), 10_000, "arrow", sight=CALLERS[caller])
+    result = sandbox.query(
+        statement.format("warnings"), 10_000, "arrow", visibility=CALLERS[caller]
+    )
     assert expected.num_rows
     assert pa.ipc.open_stream(result.data).read_all() == expected

@@ -110,10 +110,10 @@ def without_times(node):
 def observe(sandbox, sql):
     """Return everything that a caller learns from a query, except its duration."""
     try:
-        result = sandbox.query(sql, 100, sight=only("beta"))
+        result = sandbox.query(sql, 100, visibility=only("beta"))
     except InvalidDocument as error:
         return {"error": str(error)}
-    plan = sandbox.query(sql, 100, explain="analyze", sight=only("beta")).plan
+    plan = sandbox.query(sql, 100, explain="analyze", visibility=only("beta")).plan
     return {"columns": result.columns, "rows": result.rows, "plan": without_times(plan["tree"])}
 
 
@@ -157,7 +157,7 @@ def test_a_restricted_caller_gets_the_documented_columns_and_its_own_rows(sandbo
 def test_the_previous_caller_changes_nothing(sandbox, without_hidden):
     sql = "SELECT * FROM replay_changes"  # its rows are selected through executions
     assert sandbox.query(COUNT, 1).rows == [[312]]
-    assert sandbox.query(COUNT, 1, sight=only("alpha")).rows == [[309]]
+    assert sandbox.query(COUNT, 1, visibility=only("alpha")).rows == [[309]]
     assert observe(sandbox, sql) == without_hidden[sql]
 
 
@@ -234,7 +234,7 @@ def test_a_stream_of_visible_rows_fails_if_its_file_breaks_midway(tmp_path):
     many = rows.take([0] * 500_000)
     pq.write_table(many, first, row_group_size=10_000, use_dictionary=False, compression="none")
     sandbox = SqlSandbox(tmp_path)
-    stream = sandbox.stream("SELECT * FROM attempts", "arrow", sight=only("beta"))
+    stream = sandbox.stream("SELECT * FROM attempts", "arrow", visibility=only("beta"))
     try:
         assert stream.read()
         first.write_bytes(b"")

@@ -11,7 +11,7 @@ CLUSTER_EVENT_KINDS: Final = frozenset({"leader", "node", "time", "calendar", "w
 """Event kinds that concern the cluster as a whole and are visible to every caller."""
 
 
-def is_visible(event: Document, sight: Visibility) -> bool:
+def is_visible(event: Document, visibility: Visibility) -> bool:
     """Return whether a caller's read permissions allow them to see an event."""
     namespace = event["namespace"]
     if not namespace:
@@ -19,10 +19,10 @@ def is_visible(event: Document, sight: Visibility) -> bool:
             event["kind"] == "resource"
         )  # users, teams, roles and keys have no namespace
         return event["kind"] in CLUSTER_EVENT_KINDS or (
-            sight.audit.is_everywhere if is_global_resource else sight.jobs.is_everywhere
+            visibility.audit.is_everywhere if is_global_resource else visibility.jobs.is_everywhere
         )
     if event["kind"] == "resource":
-        namespaces_by_kind = dict(sight.resources)
+        namespaces_by_kind = dict(visibility.resources)
         kind = event["text"].partition(" ")[0]  # the event's text starts with the resource kind
         return namespace in namespaces_by_kind.get(kind, namespaces_by_kind[""])
-    return namespace in (sight.runs if event["execution_id"] else sight.jobs)
+    return namespace in (visibility.runs if event["execution_id"] else visibility.jobs)

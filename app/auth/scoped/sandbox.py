@@ -37,10 +37,10 @@ class VisibleSandbox:
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
-        sight: Visibility = FULL_VISIBILITY,
+        visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlQueryResult:
-        """Run a query with the caller's read permissions, ignoring any passed in `sight`."""
+        """Run a query with the caller's read permissions, ignoring any passed in `visibility`."""
         return self._unscoped.query(
             sql,
             limit,
@@ -48,7 +48,7 @@ class VisibleSandbox:
             parameters=parameters,
             explain=explain,
             query_id=query_id,
-            sight=self._visibility,
+            visibility=self._visibility,
             context=context,
         )
 
@@ -59,20 +59,20 @@ class VisibleSandbox:
         *,
         parameters: Document | None = None,
         query_id: str = "",
-        sight: Visibility = FULL_VISIBILITY,
+        visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlStream:
-        """Stream a result with the caller's read permissions, ignoring any passed in `sight`."""
+        """Stream a result with the caller's read permissions, ignoring any passed in `visibility`."""
         return self._unscoped.stream(
             sql,
             format,
             parameters=parameters,
             query_id=query_id,
-            sight=self._visibility,
+            visibility=self._visibility,
             context=context,
         )
 
-    def profile(self, file: TableFile, sight: Visibility = FULL_VISIBILITY) -> TableProfile:
+    def profile(self, file: TableFile, visibility: Visibility = FULL_VISIBILITY) -> TableProfile:
         """Profile a file that the caller has been found to be allowed to read."""
         return self._unscoped.profile(file, self._visibility)
 

@@ -25,28 +25,28 @@ OLD_ROWS_BYTES: Final = 64 << 20
 """How much of the history that earlier test restores have read is read again, chosen at random."""
 
 
-def carry(folder: Path, errand: TransferTask) -> Iterator[BackupFile]:
+def upload(folder: Path, task: TransferTask) -> Iterator[BackupFile]:
     """Upload and then delete staged files, and list the backup's files if requested.
 
     Raises:
         InvalidDocument: the storage returned an error.
     """
     with _storage_errors():
-        storage = Storage(errand.place, folder, errand.claimant)
-        if not _is_present(storage, errand):
+        storage = Storage(task.place, folder, task.claimant)
+        if not _is_present(storage, task):
             reason = (
-                f"{errand.place.path} is missing or has lost this backup's files; mount it again, "
-                f"or to start anew there, run: chronosctl cluster {errand.claimant.command}"
+                f"{task.place.path} is missing or has lost this backup's files; mount it again, "
+                f"or to start anew there, run: chronosctl cluster {task.claimant.command}"
             )
             raise InvalidDocument([Problem(LOCATION, reason)])
-        for name in errand.send:
-            storage.put(folder / name, f"{errand.chain}/{name}")
+        for name in task.send:
+            storage.put(folder / name, f"{task.chain}/{name}")
             (folder / name).unlink()
-        for chain in errand.remove:
+        for chain in task.remove:
             storage.remove(chain)
-        if errand.is_asking:
+        if task.is_asking:
             storage.claim()  # before the caller takes a snapshot that it could not store
-            yield from (BackupFile(name, size) for name, size in storage.files(errand.chain))
+            yield from (BackupFile(name, size) for name, size in storage.files(task.chain))
 
 
 def _is_present(storage: Storage, task: TransferTask) -> bool:
@@ -56,15 +56,15 @@ def _is_present(storage: Storage, task: TransferTask) -> bool:
     return task.may_be_empty or storage.exists(OWNER_FILE) or bool(chains_of(storage.files()))
 
 
-def try_out(folder: Path, trial: VerifyTask) -> Iterator[BackupFile]:
+def verify(folder: Path, task: VerifyTask) -> Iterator[BackupFile]:
     """Restore a chain's latest state in memory, also from the previous snapshot, and read history.
 
     Raises:
         InvalidDocument: a file is missing or damaged, or the two states differ.
     """
     with _storage_errors():
-        storage = Storage(trial.place, folder)
-        sizes = dict(storage.files(trial.chain))
+        storage = Storage(task.place, folder)
+        sizes = dict(storage.files(task.chain))
         chains = chains_of(sizes.items())
         plan = RestorePlan.up_to(chains)
         expected_hash, read_upto = _state_hash(storage, plan), 0

@@ -70,8 +70,8 @@ from engine.state.messages.backups import NoteBackup
 
 log = structlog.get_logger(__name__)
 
-CARRY: Final = "app.features.backups.transfer:carry"
-TRY_OUT: Final = "app.features.backups.transfer:try_out"
+UPLOAD: Final = "app.features.backups.transfer:upload"
+VERIFY: Final = "app.features.backups.transfer:verify"
 NICE: Final = 10
 POLL_INTERVAL_S: Final = 1.0
 INCREMENT_INTERVAL_US: Final = 60 * SECOND_US
@@ -303,51 +303,51 @@ class BackupWriter:
         )
         task = TransferTask(place=location, claimant=claimant, may_be_empty=is_new)
         await asyncio.to_thread(_recreate_directory, folder)
-        async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:
-            carrier = BackupUploader(worker, task, folder)
-            advanced = None if wants_state else await self._write_increment(carrier, archived)
-            written = advanced or await self._write_snapshot(carrier, backup, archived)
+        async with WorkerProcess(UPLOAD, BackupFile, folder, nice=NICE) as worker:
+            uploader = BackupUploader(worker, task, folder)
+            advanced = None if wants_state else await self._write_increment(uploader, archived)
+            written = advanced or await self._write_snapshot(uploader, backup, archived)
             is_test_due = not spec.daily_at and self._clock.now_us() - written.checked_us >= DAY_US
             if is_test_due or not advanced:
                 await self._test_restore(backup, location, written.chain)
-                written = await self._prune(carrier, spec, written)
+                written = await self._prune(uploader, spec, written)
         is_recorded = rules_at(self._store.view.level()).records_backup_locations
         used = with_earlier_writers(found, archived) if is_recorded else UNSET
         return structs.replace(written, location=used, fault="", is_location_wrong=UNSET)
 
     async def _write_increment(
-        self, carrier: BackupUploader, recorded: BackupProgress
+        self, uploader: BackupUploader, recorded: BackupProgress
     ) -> BackupProgress | None:
         """Add the latest changes to the current chain. Return None if it needs a snapshot."""
-        for chain in await carrier.prune_and_list(only=recorded.chain):
-            if resumed := carrier.resume(chain, recorded, self._tail):
-                return await self._copy_changes(carrier, chain, resumed)
+        for chain in await uploader.prune_and_list(only=recorded.chain):
+            if resumed := uploader.resume(chain, recorded, self._tail):
+                return await self._copy_changes(uploader, chain, resumed)
         log.warning("backup chain is incomplete; starting a new one", chain=recorded.chain)
         return None
 
     async def _write_snapshot(
-        self, carrier: BackupUploader, backup: Resource, recorded: BackupProgress
+        self, uploader: BackupUploader, backup: Resource, recorded: BackupProgress
     ) -> BackupProgress:
         folder, cluster = self._folder / backup.name, self._membership()
-        chains = await carrier.prune_and_list()
-        chain, archived = await self._continue_chain(carrier, backup, chains, recorded)
+        chains = await uploader.prune_and_list()
+        chain, archived = await self._continue_chain(uploader, backup, chains, recorded)
         if cluster.log_id:
-            await carrier.send(chain.name, Identity(cluster.log_id), msgspec.json.encode(cluster))
+            await uploader.send(chain.name, Identity(cluster.log_id), msgspec.json.encode(cluster))
         index = await self._copy_state(folder / STATE)
         point = Piece(STATE, 0, index, self._tail.time_at(index) or self._store.view.now_us)
-        await self._copy_modules(carrier, chain)
-        await self._copy_code(carrier, chain)
+        await self._copy_modules(uploader, chain)
+        await self._copy_code(uploader, chain)
         if archived.through:
-            await self._copy_log(carrier, chain, archived, point)
-        await self._copy_history(carrier, archived, point)
+            await self._copy_log(uploader, chain, archived, point)
+        await self._copy_history(uploader, archived, point)
         (folder / STATE).rename(folder / point.name)
-        await carrier.send(chain.name, point)
+        await uploader.send(chain.name, point)
         return structs.replace(archived, point=index, point_us=point.at_us, rows=index)
 
     async def _test_restore(self, backup: Resource, location: StorageLocation, chain: str) -> None:
         try:
             async with WorkerProcess(
-                TRY_OUT, BackupFile, self._folder / backup.name, nice=NICE
+                VERIFY, BackupFile, self._folder / backup.name, nice=NICE
             ) as worker:
                 async for _ in worker.request(VerifyTask(place=location, chain=chain)):
                     pass
@@ -361,13 +361,13 @@ class BackupWriter:
             ) from error
 
     async def _prune(
-        self, carrier: BackupUploader, spec: BackupSpec, verified: BackupProgress
+        self, uploader: BackupUploader, spec: BackupSpec, verified: BackupProgress
     ) -> BackupProgress:
         """Delete expired chains, and return the progress that the remaining files prove."""
         old_us = self._clock.now_us() - parse_duration(spec.keep)
-        chains = await carrier.prune_and_list()
+        chains = await uploader.prune_and_list()
         if expired := {chain.name for chain in chains if chain.last_us < old_us} - {verified.chain}:
-            chains = await carrier.prune_and_list(remove=sorted(expired))
+            chains = await uploader.prune_and_list(remove=sorted(expired))
         end = RestorePlan.up_to([chain for chain in chains if chain.name == verified.chain]).end
         restorable = (
             state.at_us for chain in chains for state in chain.states[:1] if chain.plan(state.at_us)
@@ -383,7 +383,7 @@ class BackupWriter:
 
     async def _continue_chain(
         self,
-        carrier: BackupUploader,
+        uploader: BackupUploader,
         backup: Resource,
         chains: Sequence[Chain],
         recorded: BackupProgress,
@@ -399,8 +399,8 @@ class BackupWriter:
             # A chain that cannot be restored is not continued.
             if (backup.name, chain.name) in self._damaged or not chain.plan():
                 break
-            if resumed := carrier.resume(chain, recorded, self._tail):
-                if advanced := await self._copy_changes(carrier, chain, resumed):
+            if resumed := uploader.resume(chain, recorded, self._tail):
+                if advanced := await self._copy_changes(uploader, chain, resumed):
                     await self._record(backup, advanced)
                 if now - chain.begun_us < CHAIN_AGE_MAX_US:
                     return chain, advanced or resumed
@@ -410,14 +410,14 @@ class BackupWriter:
         return Chain(chain_name(begun_us)), BackupProgress(chain=chain_name(begun_us))
 
     async def _copy_changes(
-        self, carrier: BackupUploader, chain: Chain, archived: BackupProgress
+        self, uploader: BackupUploader, chain: Chain, archived: BackupProgress
     ) -> BackupProgress | None:
-        await self._copy_modules(carrier, chain)
-        return await self._copy_log(carrier, chain, archived)
+        await self._copy_modules(uploader, chain)
+        return await self._copy_log(uploader, chain, archived)
 
     async def _copy_log(
         self,
-        carrier: BackupUploader,
+        uploader: BackupUploader,
         chain: Chain,
         archived: BackupProgress,
         point: Piece | None = None,
@@ -432,29 +432,29 @@ class BackupWriter:
             return archived
         upto, at_us = max(ends)
         piece = Piece(LOG, archived.through, upto, at_us)
-        await self._copy_code(carrier, chain)
-        await carrier.send(archived.chain, piece, await asyncio.to_thread(pack_entries, lines))
+        await self._copy_code(uploader, chain)
+        await uploader.send(archived.chain, piece, await asyncio.to_thread(pack_entries, lines))
         return structs.replace(archived, through=upto, through_us=at_us)
 
-    async def _copy_modules(self, carrier: BackupUploader, chain: Chain) -> None:
+    async def _copy_modules(self, uploader: BackupUploader, chain: Chain) -> None:
         """Upload the plugin modules that a backup lacks, before the files that refer to them."""
         named = modules_of(self._store.view.resources(PLUGIN))
         for digest in sorted(named - chain.modules):
             data = await asyncio.to_thread(self._modules.read, digest)
             if data is None:
                 raise NotReady(f"plugin module {digest[:12]} has not reached this node yet")
-            await carrier.send(chain.name, Module(digest), data)
+            await uploader.send(chain.name, Module(digest), data)
             chain.modules.add(digest)
 
-    async def _copy_code(self, carrier: BackupUploader, chain: Chain) -> None:
+    async def _copy_code(self, uploader: BackupUploader, chain: Chain) -> None:
         """Upload the code that a backup lacks. Call this once the next file's entries are known."""
         for code, path in (await self._find_code()).items():
             if code not in chain.code:
-                await carrier.send(chain.name, code, await asyncio.to_thread(path.read_bytes))
+                await uploader.send(chain.name, code, await asyncio.to_thread(path.read_bytes))
                 chain.code.add(code)
 
     async def _copy_history(
-        self, carrier: BackupUploader, archived: BackupProgress, point: Piece
+        self, uploader: BackupUploader, archived: BackupProgress, point: Piece
     ) -> None:
         """Upload the history rows of all log entries up to a snapshot."""
         after = archived.rows
@@ -466,7 +466,7 @@ class BackupWriter:
         while after < point.upto:
             data = await asyncio.to_thread(self._history.export_range, after, point.upto)
             piece = Piece(ROWS, after, packed_range_end(data), point.at_us)
-            await carrier.send(archived.chain, piece, data)
+            await uploader.send(archived.chain, piece, data)
             after = piece.upto
 
 

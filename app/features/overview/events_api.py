@@ -59,10 +59,10 @@ def event_filter(
     kinds = frozenset(parse_choices("kind", kind or (), KINDS, "a kind of event"))
     terms = (q or "").casefold().split()
 
-    sight = visibility_of(access_of(actor_of(request)))
+    visibility = visibility_of(access_of(actor_of(request)))
 
     def matches(document: Document) -> bool:
-        if not is_visible(document, sight):
+        if not is_visible(document, visibility):
             return False
         if kinds and document["kind"] not in kinds:
             return False

@@ -136,7 +136,7 @@ class Sql(Protocol):
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
-        sight: Visibility = FULL_VISIBILITY,
+        visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlQueryResult:
         """Run one query over the history tables that users may query."""
@@ -149,13 +149,13 @@ class Sql(Protocol):
         *,
         parameters: Document | None = None,
         query_id: str = "",
-        sight: Visibility = FULL_VISIBILITY,
+        visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlStream:
         """Return the whole result of one query as a file."""
         ...
 
-    def profile(self, file: TableFile, sight: Visibility = FULL_VISIBILITY) -> TableProfile:
+    def profile(self, file: TableFile, visibility: Visibility = FULL_VISIBILITY) -> TableProfile:
         """Count the rows and the missing values of a stored table."""
         ...
 

@@ -117,7 +117,7 @@ class SqlSandbox:
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
-        sight: Visibility = FULL_VISIBILITY,
+        visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlQueryResult:
         """Run one query over the history tables that users may query.
@@ -131,7 +131,7 @@ class SqlSandbox:
             parameters: a value for each `$name`, or `{"type": ..., "value": ...}`.
             explain: `plan` returns the plan without running the query; `analyze` also runs it.
             query_id: the id by which `cancel` finds the query; generated if empty.
-            sight: what the caller may see.
+            visibility: what the caller may see.
             context: the computed tables, and the filters of a report.
 
         Raises:
@@ -140,9 +140,9 @@ class SqlSandbox:
             LimitExceeded: the node was too busy to start it, or ran out of memory.
             NotReady: a file of the export is being rebuilt.
         """
-        running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), sight)
+        running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), visibility)
         request = replace(
-            _request(sql, parameters, sight, context),
+            _request(sql, parameters, visibility, context),
             limit=max(1, min(limit, self._rows_max)),
             format="json" if explain else format,
             explain=explain,
@@ -152,7 +152,7 @@ class SqlSandbox:
         workers = self._report_workers if context.is_report else self._query_workers
 
         def run(request: QueryRequest) -> tuple[Document, bytes, Instant]:
-            with self._reserve(workers, sight) as memory:
+            with self._reserve(workers, visibility) as memory:
                 self._refresh_export()
                 as_of = export_progress(self._export_dir)[1]
                 with snapshot(self._export_dir, [JOBS.name]) as files:
@@ -165,7 +165,7 @@ class SqlSandbox:
         with self._registered(running):
             header, payload, as_of = run(request)
             if "needs" in header:
-                with self._supplied(request, header["needs"], sight, context) as request:
+                with self._supplied(request, header["needs"], visibility, context) as request:
                     header, payload, as_of = run(request)
         loaded = orjson.loads(payload) if request.format == "json" else None
         return SqlQueryResult(
@@ -188,13 +188,13 @@ class SqlSandbox:
         *,
         parameters: Document | None = None,
         query_id: str = "",
-        sight: Visibility = FULL_VISIBILITY,
+        visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlStream:
         """Return the whole result of one query as a file. See `query`."""
-        running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), sight)
+        running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), visibility)
         request = replace(
-            _request(sql, parameters, sight, context),
+            _request(sql, parameters, visibility, context),
             format=format,
             cold_days=[*self._cold_storage.days()],
         )
@@ -207,15 +207,15 @@ class SqlSandbox:
         stream.notices = _notices(request)
         return stream
 
-    def profile(self, file: TableFile, sight: Visibility = FULL_VISIBILITY) -> TableProfile:
+    def profile(self, file: TableFile, visibility: Visibility = FULL_VISIBILITY) -> TableProfile:
         """Count the rows and the missing values of a stored table. This blocks.
 
         Raises:
             InvalidDocument: the file is no table, or reading it exceeded a limit.
             LimitExceeded: the node was too busy to start, or ran out of memory.
         """
-        running = RunningQuery(new_query_id(), "", SystemClock().now_us(), sight)
-        with self._reserve(self._profile_workers, sight) as memory:
+        running = RunningQuery(new_query_id(), "", SystemClock().now_us(), visibility)
+        with self._reserve(self._profile_workers, visibility) as memory:
             ((_, payload),) = self._processes.responses(
                 self._profile_workers, memory, running, ProfileRequest(file)
             )
@@ -242,23 +242,23 @@ class SqlSandbox:
 
     @contextmanager
     def _supplied(
-        self, request: QueryRequest, needs: Document, sight: Visibility, context: QueryContext
+        self, request: QueryRequest, needs: Document, visibility: Visibility, context: QueryContext
     ) -> Iterator[QueryRequest]:
         """Provide a request with the computed rows and the cold files that its query needs."""
         computed = {
             name: orjson.dumps([*context.compute(name)]).decode() for name in needs["computed"]
         }
-        with self._cold_files(needs["days"], sight) as older:
+        with self._cold_files(needs["days"], visibility) as older:
             yield replace(request, older=older, computed=computed)
 
     def _reserve(
-        self, workers: WorkerGroup, sight: Visibility
+        self, workers: WorkerGroup, visibility: Visibility
     ) -> AbstractContextManager[Reservation]:
         patience_s = workers.queue_seconds_max or self._query_workers.seconds_max
-        return BUDGET.reserve(sight.runs, workers.workload, patience_s + KILL_EXTRA_S)
+        return BUDGET.reserve(visibility.runs, workers.workload, patience_s + KILL_EXTRA_S)
 
     @contextmanager
-    def _cold_files(self, day_names: list[str], sight: Visibility) -> Iterator[list[str]]:
+    def _cold_files(self, day_names: list[str], visibility: Visibility) -> Iterator[list[str]]:
         """Provide local copies of these days' attempts from cold storage while a query runs."""
         if not day_names:
             yield []
@@ -269,7 +269,7 @@ class SqlSandbox:
             with self._cold_storage.local_copies(days, 0, FOREVER_US) as paths:
                 yield [str(path) for path in paths]
         except ColdCacheLimitExceeded as error:
-            if not sight.runs.is_everywhere:  # the size and days would reveal other namespaces
+            if not visibility.runs.is_everywhere:  # the size and days would reveal other namespaces
                 reason = "needs more old attempts than a node can read at once"
                 raise query_error(
                     reason, "select fewer days, with a condition on the column d"
@@ -305,14 +305,14 @@ class SqlSandbox:
 
 
 def _request(
-    sql: str, parameters: Document | None, sight: Visibility, context: QueryContext
+    sql: str, parameters: Document | None, visibility: Visibility, context: QueryContext
 ) -> QueryRequest:
-    names = () if sight == FULL_VISIBILITY else FILTERED_SQL_TABLES
+    names = () if visibility == FULL_VISIBILITY else FILTERED_SQL_TABLES
     request = QueryRequest(
         sql=sql,
         limit=None,
         parameters=parameters or {},
-        hidden={name: rows for name in names if (rows := sight.rows(name)) != "true"},
+        hidden={name: rows for name in names if (rows := visibility.rows(name)) != "true"},
         filters=dict(context.filters),
         has_steps=context.has_steps,
         series=[context.find_files(*call) for call in file_calls(sql, parameters or {})],

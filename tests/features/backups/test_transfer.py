@@ -4,7 +4,7 @@ import pytest
 
 from app.features.backups.messages import DAMAGED, StorageLocation, VerifyTask
 from app.features.backups.pieces import LOG, ROWS, STATE, Piece, chain_name, pack_entries
-from app.features.backups.transfer import try_out
+from app.features.backups.transfer import verify
 from engine.core.errors import InvalidDocument
 from engine.raft.pysync import snapshots
 from tests.kit.door import scratch_door
@@ -37,10 +37,10 @@ async def test_a_snapshot_must_equal_the_state_that_replaying_the_log_gives(tmp_
     task = VerifyTask(place=StorageLocation(path=str(chain.parent)), chain=chain.name)
 
     log.write_bytes(pack_entries(lines))
-    assert [file.name for file in try_out(tmp_path, task)] == [states[1].name]
+    assert [file.name for file in verify(tmp_path, task)] == [states[1].name]
 
     altered = [line._replace(raw=line.raw.replace(b"second", b"other")) for line in lines]
     log.write_bytes(pack_entries(altered))
     with pytest.raises(InvalidDocument, match="differs from the state produced") as error:
-        list(try_out(tmp_path, task))
+        list(verify(tmp_path, task))
     assert error.value.problems[0].field == DAMAGED

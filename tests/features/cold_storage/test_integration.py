@@ -85,8 +85,10 @@ class Node:
         assert response.is_success, response.text
         return response.json()["data"]
 
-    async def ask(self, sql: str, sight: Visibility = FULL_VISIBILITY) -> list[list[Any]] | None:
-        return (await asyncio.to_thread(self.sandbox.query, sql, 100, sight=sight)).rows
+    async def ask(
+        self, sql: str, visibility: Visibility = FULL_VISIBILITY
+    ) -> list[list[Any]] | None:
+        return (await asyncio.to_thread(self.sandbox.query, sql, 100, visibility=visibility)).rows
 
     async def exported(self) -> None:
         """Wait until the whole history is exported and visible to user SQL."""

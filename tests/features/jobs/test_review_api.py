@@ -102,8 +102,8 @@ async def test_changes_of_a_rerun_are_visible_only_in_the_namespace_of_that_run(
     cluster.leader.finish()
     assert len(cluster.column("SELECT id FROM executions")) == 2
     for namespace in ("default", "prod"):
-        sight = visibility_of(Access([Grant(("*",), namespace_set_of((namespace,)))]))
-        with VisibleHistory(cluster.door.history, sight).cursor() as db:
+        visibility = visibility_of(Access([Grant(("*",), namespace_set_of((namespace,)))]))
+        with VisibleHistory(cluster.door.history, visibility).cursor() as db:
             assert bool(db.execute("FROM replay_changes").fetchall()) == (namespace == "prod")
 
 
