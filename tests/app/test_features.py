@@ -112,15 +112,15 @@ def test_a_node_refuses_to_start_without_a_required_feature(name, tmp_path, monk
     assert not config.cluster.data_dir.exists()
 
 
-async def test_routes_are_loaded_by_the_first_request_for_them(door, client):
+async def test_routes_are_loaded_by_the_first_request_for_them(api_node, client):
     def is_loaded():
-        return any(route.path == "/api/v1/backups/-/status" for route in door.app.routes)
+        return any(route.path == "/api/v1/backups/-/status" for route in api_node.app.routes)
 
     assert (await client.get("/api/v1/backups")).status_code == 200
     assert not is_loaded()
     responses = await asyncio.gather(*(client.get("/api/v1/backups/-/status") for _ in range(3)))
     assert [response.status_code for response in responses] == [200] * 3
-    assert [route.path for route in door.app.routes].count("/api/v1/backups/-/status") == 1
+    assert [route.path for route in api_node.app.routes].count("/api/v1/backups/-/status") == 1
 
 
 async def test_a_slow_import_delays_only_the_requests_that_need_it(client, monkeypatch):
@@ -188,7 +188,7 @@ async def test_an_unknown_path_is_not_found(client, path):
 
 
 async def test_a_conditional_service_is_imported_once_its_condition_holds(
-    door, tmp_path, monkeypatch
+    api_node, tmp_path, monkeypatch
 ):
     (tmp_path / "late_feature").mkdir()
     (tmp_path / "late_feature" / "wiring.py").write_text("def task(node):\n    return node.task\n")
@@ -208,8 +208,8 @@ async def test_a_conditional_service_is_imported_once_its_condition_holds(
     async def run():
         started.set()
 
-    vars(door.context)["task"] = SimpleNamespace(run=run)
-    features_of_node = host.FeatureHost(door.context)
+    vars(api_node.context)["task"] = SimpleNamespace(run=run)
+    features_of_node = host.FeatureHost(api_node.context)
     assert features_of_node.start_node_services() == []
     await asyncio.wait_for(asyncio.gather(*features_of_node.start_leader_services()), PATIENCE_S)
     assert checks == [False] * 3

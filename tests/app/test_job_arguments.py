@@ -94,11 +94,11 @@ SKIPS_UNKNOWN_JOBS = {
 async def data(served, tmp_path):
     """Test data with a job that has failed, beside a job that all filters must leave out."""
     async with httpx.AsyncClient(base_url=served.url, timeout=120) as client:
-        data = Data(served.door, client, tmp_path, "http://127.0.0.1:9")
+        data = Data(served.api_node, client, tmp_path, "http://127.0.0.1:9")
         data.client = client
         await data.fill(["$run", "$incident", "$new_failed_run", "$workflow"])
         data.wait_for_history()
-        served.door.export()
+        served.api_node.export()
         yield data
 
 
@@ -106,7 +106,7 @@ async def spelled(data, value, form):
     """Fill the placeholders of a value, and name its jobs in a form."""
     text = json.dumps(await data.fill(value))
     data.wait_for_history()
-    return json.loads(JOB_ID.sub(lambda match: form(data.door.store.view.job(match[0])), text))
+    return json.loads(JOB_ID.sub(lambda match: form(data.api_node.store.view.job(match[0])), text))
 
 
 async def mismatches(name, send, *, is_repeatable):
@@ -219,8 +219,8 @@ async def test_every_command_takes_the_namespace_of_a_name_from_its_option(data,
 async def failed_job(data, **fields):
     job = await data.create("jobs", JOB | fields)
     failure = await data.create(f"jobs/{job}/trigger")
-    data.door.begin(failure)
-    data.door.finish(failure, AttemptOutcome.FAILED)
+    data.api_node.begin(failure)
+    data.api_node.finish(failure, AttemptOutcome.FAILED)
     return job, failure
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from app.config.load import load_config
 from engine.timing.parse import parse_schedule
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 from tests.kit.servers.llama import KEY, MODEL, llama_server
 
 PHRASES = Path(__file__).parents[1] / "data" / "phrases" / "for_models.tsv"
@@ -49,7 +49,7 @@ async def measure(folder: Path, url: str) -> None:
     assistant = {"url": url, "model": "small", "key": KEY, "timeout": "120s"}
     config = load_config(None, {"cluster": {"data_dir": str(folder)}, "assistant": assistant})
     counts = Counter[str]()
-    async with open_door(folder, config) as (_, client):
+    async with open_api_node(folder, config) as (_, client):
         for phrase, schedule, timezone in labelled_phrases():
             body = {"input": f"https://example.com/run {phrase}"}
             parsed = (await client.post("/api/v1/assistant/parse", json=body)).json()["data"]

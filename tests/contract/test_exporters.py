@@ -14,7 +14,7 @@ from app.config.load import load_config
 from app.features.imports.exporters.exporter import exporters
 from app.features.imports.importers.crontab.lines import split_percent
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 MINUTE = len("2027-01-01T12:00")
 CONNECTION = {"name": "cluster", "url": "https://127.0.0.1:1", "password": "token"}
@@ -70,15 +70,15 @@ READ_WITH = {"crontab": {"here": "true"}, "kubernetes": {"connection": "default/
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, clock=SystemClock()) as opened:
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    async with open_api_node(tmp_path, clock=SystemClock()) as opened:
         yield opened
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("form", exporters.names())
 async def test_reimported_jobs_fire_at_the_same_times(
-    pair: tuple[Door, httpx.AsyncClient], form: str
+    pair: tuple[ApiNode, httpx.AsyncClient], form: str
 ) -> None:
     _, client = pair
     assert (await client.post("/api/v1/connections", json=CONNECTION)).status_code == 201
@@ -114,7 +114,7 @@ async def test_reimported_jobs_fire_at_the_same_times(
 async def test_a_distant_end_date_is_reported(tmp_path: Path) -> None:
     job = {"name": "ends", "schedule": "@daily", "ends_at": "2099-01-01T00:00:00Z"}
     job["webhook"] = {"url": "https://example.org/"}
-    async with open_door(tmp_path) as (_, client):
+    async with open_api_node(tmp_path) as (_, client):
         await client.post("/api/v1/jobs", json=job)
         response = await client.get("/api/v1/exports/crontab")
     assert "ends_at is not supported" in response.text
@@ -125,7 +125,7 @@ async def test_a_crontab_mails_only_a_jobs_own_output_to_its_recipients(tmp_path
         "cluster": {"data_dir": str(tmp_path)},
         "dispatcher": {"commands": {"modes": ["host"]}},
     }
-    async with open_door(tmp_path, load_config(None, flags)) as (_, client):
+    async with open_api_node(tmp_path, load_config(None, flags)) as (_, client):
         for name, mail in (("a", False), ("b", "ops@example.org"), ("c", False)):
             job = {"name": name, "schedule": "@daily", "command": name, "mail_output": mail}
             (await client.post("/api/v1/jobs", json=job | {"enabled": True})).raise_for_status()
@@ -150,7 +150,7 @@ def output_under_cron(text: str) -> str:
 
 
 async def test_an_exported_command_keeps_its_input_and_environment(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     cases = [
@@ -174,7 +174,7 @@ async def test_an_exported_command_keeps_its_input_and_environment(
 
 
 async def test_kubernetes_export_quotes_strings_that_a_parser_could_retype(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     texts = ["1e3", "y", "N", "0o17", "089", "0X1F", "-.5", "+1_0e3", "-_1", "2027-1-2", "~"]
@@ -189,7 +189,7 @@ async def test_kubernetes_export_quotes_strings_that_a_parser_could_retype(
 
 
 async def test_exported_curl_follows_redirects_if_the_job_does(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     cases = [
@@ -211,7 +211,7 @@ async def test_exported_curl_follows_redirects_if_the_job_does(
 
 
 async def test_an_unknown_export_format_is_not_found(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     response = await pair[1].get("/api/v1/exports/quartz")
     assert response.status_code == 404

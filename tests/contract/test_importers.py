@@ -18,7 +18,7 @@ from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import ExistingJobs, plan_import, read_source_jobs
 from engine.core import limits
 from engine.core.errors import InvalidDocument
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 pytestmark = pytest.mark.slow
 
@@ -30,8 +30,8 @@ NOW = 1_800_000_000_000_000
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path) as opened:
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    async with open_api_node(tmp_path) as opened:
         yield opened
 
 
@@ -57,9 +57,9 @@ async def run_import(
 
 @pytest.mark.parametrize("name", NAMES)
 async def test_every_source_job_has_an_outcome(
-    pair: tuple[Door, httpx.AsyncClient], name: str
+    pair: tuple[ApiNode, httpx.AsyncClient], name: str
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     sample = sample_of(name)
     await create_connections(client, sample)
     data = (DATA / sample.SAMPLE).read_bytes()
@@ -70,10 +70,10 @@ async def test_every_source_job_has_an_outcome(
         assert detail
         assert bool(item["differs"]) == (item["outcome"] == "differs")
         assert item["next_there"] in ([], item["next"]) or item["differs"]
-    assert len(door.store.view.jobs()) == 0
+    assert len(api_node.store.view.jobs()) == 0
     first = await run_import(client, name, data)
     accepted = sum(outcome != "refused" for outcome in sample.OUTCOMES.values())
-    assert first["created"] == len(door.store.view.jobs()) == accepted
+    assert first["created"] == len(api_node.store.view.jobs()) == accepted
     second = await run_import(client, name, data)
     assert [item for item in second["items"] if item["differs"]] == []
 
@@ -81,24 +81,24 @@ async def test_every_source_job_has_an_outcome(
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 async def test_importing_300_jobs_is_idempotent(
-    pair: tuple[Door, httpx.AsyncClient], name: str
+    pair: tuple[ApiNode, httpx.AsyncClient], name: str
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     sample = sample_of(name)
     await create_connections(client, sample)
     data = sample.many(MANY).encode()
     first = await run_import(client, name, data)
     jobs = {item["name"]: item["job"] for item in first["items"]}
-    assert first["created"] == len(jobs) == len(door.store.view.jobs()) == MANY
-    assert not any(job.enabled for job in door.store.view.jobs())
-    written = [(job.id, job.version) for job in door.store.view.jobs()]
+    assert first["created"] == len(jobs) == len(api_node.store.view.jobs()) == MANY
+    assert not any(job.enabled for job in api_node.store.view.jobs())
+    written = [(job.id, job.version) for job in api_node.store.view.jobs()]
     second = await run_import(client, name, data)
     assert {item["name"]: item["job"] for item in second["items"]} == jobs
     assert {item["outcome"] for item in second["items"]} == {"known"}
     assert [item for item in second["items"] if item["differs"]] == []
     assert second["created"] == 0
-    assert [(job.id, job.version) for job in door.store.view.jobs()] == written
-    job = door.store.view.jobs()[7]
+    assert [(job.id, job.version) for job in api_node.store.view.jobs()] == written
+    job = api_node.store.view.jobs()[7]
     await client.patch(f"/api/v1/jobs/{job.id}", json={"timeout": "77s"})
     after = await run_import(client, name, data, overwrite="true")
     assert {item["outcome"] for item in after["items"]} == {"known"}
@@ -109,7 +109,7 @@ async def test_importing_300_jobs_is_idempotent(
 
 @pytest.mark.parametrize("name", NAMES)
 async def test_encoding_and_line_endings_do_not_affect_the_result(
-    pair: tuple[Door, httpx.AsyncClient], name: str
+    pair: tuple[ApiNode, httpx.AsyncClient], name: str
 ) -> None:
     _, client = pair
     text = (DATA / sample_of(name).SAMPLE).read_text(encoding="utf-8")
@@ -123,7 +123,7 @@ async def test_encoding_and_line_endings_do_not_affect_the_result(
 
 @pytest.mark.parametrize("name", NAMES)
 async def test_malformed_input_never_causes_a_server_error(
-    pair: tuple[Door, httpx.AsyncClient], name: str
+    pair: tuple[ApiNode, httpx.AsyncClient], name: str
 ) -> None:
     _, client = pair
     data = (DATA / sample_of(name).SAMPLE).read_bytes()

@@ -10,15 +10,15 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 CRONTAB = "0 2 * * * /srv/backup.sh\n*/5 * * * * /srv/poll.sh\n30 6 * * 1 /srv/report.sh --all\n"
 CALL = "0 6 * * * curl -fsS -u bob:{} https://example.org/report\n"
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path) as opened:
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    async with open_api_node(tmp_path) as opened:
         yield opened
 
 
@@ -48,7 +48,7 @@ async def edit(client: httpx.AsyncClient, name: str, **fields: Any) -> None:
 
 @pytest.mark.slow
 async def test_source_changes_are_applied_and_local_edits_are_preserved(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     await run_import(client, CRONTAB)
@@ -91,7 +91,7 @@ async def test_source_changes_are_applied_and_local_edits_are_preserved(
 
 
 async def test_an_identical_line_from_another_host_is_a_separate_job(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     for host, text in (("db1", CRONTAB), ("db2", CRONTAB), ("db3", CRONTAB.replace("0 2", "0 4"))):
@@ -110,14 +110,14 @@ async def test_an_identical_line_from_another_host_is_a_separate_job(
 
 
 async def test_a_password_changed_at_the_source_is_applied_and_never_shown(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     await run_import(client, CALL.format("old-one"), direct=True)
     report = await run_import(client, CALL.format("new-one"), direct=True)
     assert [item["outcome"] for item in report["items"]] == ["changed"]
     assert "-one" not in str(report)
-    (stored,) = door.store.view.jobs()
+    (stored,) = api_node.store.view.jobs()
     assert stored.spec.webhook.auth is not None
     assert stored.spec.webhook.auth.password == "new-one"
     await edit(client, stored.name, timeout="1m")
@@ -126,7 +126,7 @@ async def test_a_password_changed_at_the_source_is_applied_and_never_shown(
 
 
 async def test_a_secret_rotated_in_chronos_is_not_reverted(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     text = "PGPASSWORD=hunter2\n0 2 * * * /srv/backup.sh\n"
@@ -144,7 +144,9 @@ async def test_a_secret_rotated_in_chronos_is_not_reverted(
     assert len((await client.get("/api/v1/secrets")).json()["data"]["secrets"]) == 1
 
 
-async def test_edits_on_both_sides_lose_nothing(size, pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_edits_on_both_sides_lose_nothing(
+    size, pair: tuple[ApiNode, httpx.AsyncClient]
+) -> None:
     _, client = pair
     drawn = random.Random(7)  # seeded for reproducibility
     source, timeout = {"hour": 2, "level": 0}, "24h"

@@ -28,7 +28,7 @@ from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from engine.state.messages.jobs import CreateJobs
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
-from tests.kit.door import LogStore
+from tests.kit.api_node import LogStore
 from tests.kit.jobs import new_job
 
 RUNS = 200

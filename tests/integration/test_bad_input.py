@@ -9,7 +9,7 @@ import httpx
 import pytest
 import pytest_asyncio
 
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 JOB: dict[str, Any] = {
     "name": "nightly",
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.asyncio(loop_scope="module")
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def client(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[httpx.AsyncClient]:
     """Client of one node with one job, shared because rejected requests change nothing."""
-    async with open_door(tmp_path_factory.mktemp("node")) as (_, client):
+    async with open_api_node(tmp_path_factory.mktemp("node")) as (_, client):
         (await client.post("/api/v1/jobs", json=JOB)).raise_for_status()
         yield client
 

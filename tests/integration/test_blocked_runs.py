@@ -41,24 +41,24 @@ def run_jobs(
 
     Jobs with the same fire time are claimed in the given order. Those called `failing` fail.
     """
-    door, view, ran = cluster.door, cluster.door.store.view, set()
+    api_node, view, ran = cluster.api_node, cluster.api_node.store.view, set()
     jobs = [view.job(f"default/{name}") for name in names]
     while True:
         job = min(jobs, key=lambda job: view.next_us(job.id) or until_us)
         if (fire_us := view.next_us(job.id) or until_us) >= until_us:
             return ran
-        monkeypatch.setattr(door.clock, "now_us", lambda now_us=fire_us: now_us)
+        monkeypatch.setattr(api_node.clock, "now_us", lambda now_us=fire_us: now_us)
         next_us = view.fires(job).next_after(fire_us)
         if view.held_at(job, fire_us):
             skip = Skip(job.id, job.generation, fire_us, fire_us, 1, next_us, "paused")
-            door.store.apply(StartExecutions(epoch=view.epoch, skips=(skip,)))
+            api_node.store.apply(StartExecutions(epoch=view.epoch, skips=(skip,)))
         else:
             fire = Fire(job.id, job.generation, fire_us, next_us)
-            door.store.apply(StartExecutions(epoch=view.epoch, fires=(fire,)))
+            api_node.store.apply(StartExecutions(epoch=view.epoch, fires=(fire,)))
         assert view.next_us(job.id) == next_us
         for run in view.open_executions(job.id):
             fails = job.name == "failing"
-            door.finish(run.id, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
+            api_node.finish(run.id, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
             ran.add((job.name, fire_us))
 
 

@@ -33,9 +33,9 @@ from engine.dispatch.worker import Worker
 from engine.model.kinds.storage_location import Placed
 from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
 from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door, open_door
 from tests.kit.jobs import SECOND, known, spec
 from tests.kit.scripted_api import ApiRequest, ApiResponse, scripted_api
 from tests.kit.servers.cloud_identity import MockCloud, mock_cloud, web_token
@@ -53,12 +53,12 @@ STRICT = "dispatcher.node_identity.strict"
 class Node:
     """A node that lends its identity to the namespaces `default` and `ops`."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient, cloud: MockCloud):
-        self.opener, self.client, self.cloud = door.opener, client, cloud
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient, cloud: MockCloud):
+        self.opener, self.client, self.cloud = api_node.opener, client, cloud
         self._results: list[AttemptResult] = []
         self.worker = Worker(
             limits=WorkerLimits(),
-            clock=door.clock,
+            clock=api_node.clock,
             may_send=lambda: True,
             on_results=self._results.extend,
             resolver=Resolver(
@@ -119,11 +119,11 @@ async def node(tmp_path: Path, cloud: MockCloud) -> AsyncIterator[Node]:
     config = load_config(
         None, {"dispatcher": {"node_identity": {"namespaces": ["default", "ops"]}}}
     )
-    async with open_door(tmp_path / "node", config, SystemClock()) as (door, client):
-        instance = Node(door, client, cloud)
+    async with open_api_node(tmp_path / "node", config, SystemClock()) as (api_node, client):
+        instance = Node(api_node, client, cloud)
         yield instance
         instance.worker.stop(SECOND)
-        door.history.discard()
+        api_node.history.discard()
 
 
 @pytest.fixture
@@ -550,11 +550,11 @@ async def strict(
     with mock_cloud() as metadata:
         monkeypatch.setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", f"{metadata.url}/container")
         config = load_config(None, {"dispatcher": settings})
-        async with open_door(tmp_path / "node", config, SystemClock()) as (door, client):
-            instance = Node(door, client, cloud)
+        async with open_api_node(tmp_path / "node", config, SystemClock()) as (api_node, client):
+            instance = Node(api_node, client, cloud)
             yield instance, metadata
             instance.worker.stop(SECOND)
-            door.history.discard()
+            api_node.history.discard()
 
 
 async def test_strict_lets_only_the_node_call_its_metadata_server(

@@ -17,7 +17,7 @@ from app.features.costs.budgets import budget_statuses
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, from_datetime, rfc3339, to_datetime
 from engine.state.messages.models import RecordModels
 from engine.timing.parse import parse_schedule
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 TODAY = datetime.fromisoformat("2031-03-31T00:00Z")
 """A Monday and the last day of a month."""
@@ -77,7 +77,7 @@ async def data(client: httpx.AsyncClient, path: str, **query: Any) -> Any:
     return response.json()["data"]
 
 
-async def add_job(door: Door, client: httpx.AsyncClient, name: str, shape: Shape) -> None:
+async def add_job(api_node: ApiNode, client: httpx.AsyncClient, name: str, shape: Shape) -> None:
     """Create a job in its own namespace, with its history, its duration forecast and a budget."""
     job = {
         "name": name,
@@ -89,13 +89,13 @@ async def add_job(door: Door, client: httpx.AsyncClient, name: str, shape: Shape
     job_id = (await client.post("/api/v1/jobs", json=job)).json()["data"]["id"]
     budget = {"name": name, "amount": 10_000, "namespaces": [name]}
     assert (await client.post("/api/v1/budgets", json=budget)).is_success
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     fires = parse_schedule(shape.schedule, "UTC").between(
         TODAY_US - shape.days * DAY_US, TODAY_US - 1
     )
     took_ms = 60_000.0 * np.array([shape.minutes(to_datetime(fire)) for fire in fires])
     took_ms *= np.random.default_rng(1).normal(1, 0.03, len(fires))
-    with door.history.cursor() as db:
+    with api_node.history.cursor() as db:
         db.execute(
             "INSERT INTO executions BY NAME "
             "SELECT 'exe_' || $job || due AS id, $job AS job_id, $name AS job_name, "
@@ -106,7 +106,7 @@ async def add_job(door: Door, client: httpx.AsyncClient, name: str, shape: Shape
             {"job": job_id, "name": name, "fires": fires, "took": took_ms.tolist()},
         )
     card = duration_card(job_id, Runs.of_values(np.array(fires), took_ms), TODAY_US)
-    door.store.apply(RecordModels(models=(card,)))
+    api_node.store.apply(RecordModels(models=(card,)))
 
 
 async def forecast_minutes(client: httpx.AsyncClient, name: str) -> dict[str, dict[str, float]]:
@@ -138,15 +138,15 @@ async def forecast_minutes(client: httpx.AsyncClient, name: str) -> dict[str, di
 
 @pytest.mark.slow
 async def test_forecasts_agree_on_every_shape_of_history(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     rate = {"name": "dollar-a-minute", "cpus": 1, "cpu_hour": 60}
     assert (await client.post("/api/v1/rates", json=rate)).is_success
     for name, shape in SHAPES.items():
-        await add_job(door, client, name, shape)
+        await add_job(api_node, client, name, shape)
     now_us = TODAY_US + MINUTE_US
-    monkeypatch.setattr(door.clock, "now_us", lambda: now_us)
-    source = node_cost_source(door.store.view, door.history)
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: now_us)
+    source = node_cost_source(api_node.store.view, api_node.history)
     budgets = {status.name: status for status in budget_statuses(source, now_us)}
     for name, shape in SHAPES.items():
         schedule = parse_schedule(shape.new_schedule or shape.schedule, "UTC")

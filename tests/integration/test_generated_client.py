@@ -14,8 +14,8 @@ import httpx
 import pytest
 
 from app.config.load import load_config
+from tests.kit.api_node import open_api_node
 from tests.kit.cluster import ROOT
-from tests.kit.door import open_door
 
 pytestmark = pytest.mark.external
 
@@ -56,8 +56,8 @@ async def test_a_generated_client_logs_in_pages_creates_and_edits(api: Any, tmp_
     auth = {"type": "api_key", "keys": [{"name": "ops", "key": KEY}]}
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
     jobs, models = "api.jobs", api("models")
-    async with open_door(tmp_path, config) as (door, _):
-        httpx_args = {"transport": httpx.ASGITransport(app=door.app)}
+    async with open_api_node(tmp_path, config) as (api_node, _):
+        httpx_args = {"transport": httpx.ASGITransport(app=api_node.app)}
 
         def client(token: str) -> Any:
             make = api("client").AuthenticatedClient

@@ -33,15 +33,15 @@ from engine.core.errors import InvalidDocument
 from engine.core.rates import Rate
 from engine.state.messages.cluster import NodeRegistered
 from tests.kit.access import ADMIN, bearer
+from tests.kit.api_node import ApiNode
 from tests.kit.certificates import SERVER, Authority
 from tests.kit.cluster import free_ports, wait_for
-from tests.kit.door import Door
 
 
 class Node(NamedTuple):
     """An API server that accepts client certificates but does not require them."""
 
-    door: Door
+    api_node: ApiNode
     api: ApiServer
     authority: Authority
     url: str
@@ -62,15 +62,15 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
         "server": {"http": {"address": address, "tls": tls}},
     }
     config = load_config(None, flags)
-    door = Door(folder, config)
-    door.start()
-    api = ApiServer(door.services, config, lambda: None, 100)
+    api_node = ApiNode(folder, config)
+    api_node.start()
+    api = ApiServer(api_node.services, config, lambda: None, 100)
     api.start()
     wait_for(lambda: api._server.started)
-    yield Node(door, api, authority, f"https://{address}", files)
-    door.live.stop()
+    yield Node(api_node, api, authority, f"https://{address}", files)
+    api_node.live.stop()
     api.stop()
-    door.stop()
+    api_node.stop()
 
 
 def client(node: Node, files: tuple[Path, Path] | None = None, **how: Any) -> httpx.Client:
@@ -167,7 +167,7 @@ def test_a_trusted_proxy_supplies_the_client_address(node: Node) -> None:
 async def test_nodes_verify_peers_against_their_registered_certificates(
     node: Node, tmp_path: Path
 ) -> None:
-    await node.door.keyring.ready()
+    await node.api_node.keyring.ready()
     address = node.url.removeprefix("https://")
     wrong_certificate = leaf_certificate(TlsFiles(*node.authority.issue("other")))
 

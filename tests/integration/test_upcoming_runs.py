@@ -18,7 +18,7 @@ from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, from_datetime, rfc3339
 from engine.model.jobs.job import Job
 from engine.state.messages.models import RecordModels
 from tests.integration.test_forecast_agreement import data
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 NOW_US = from_datetime(datetime.fromisoformat("2031-03-12T00:00Z"))
 """Twenty days before the end of the month."""
@@ -31,8 +31,8 @@ WEBHOOK = {"url": "http://127.0.0.1:9/"}
 class Cluster:
     """A node on which an hour of work costs a dollar, and whose time is `NOW_US`."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient):
-        self.door, self.client = door, client
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient):
+        self.api_node, self.client = api_node, client
 
     async def post(self, path: str, **document: Any) -> None:
         response = await self.client.post(f"/api/v1/{path}", json=document)
@@ -50,12 +50,12 @@ class Cluster:
 
     def record(self, name: str, fires: list[int], minutes: float = 60, **columns: Any) -> Job:
         """Add finished runs to the history. They count as imported unless they have a version."""
-        job = self.door.store.view.job(f"default/{name}")
-        assert self.door.history.wait_for(self.door.store.index, 60)
+        job = self.api_node.store.view.job(f"default/{name}")
+        assert self.api_node.history.wait_for(self.api_node.store.index, 60)
         values = {"job_id": job.id, "job_name": job.name, "namespace": "default", "attempts": 1}
         values |= {"status": "success", "trigger": "schedule", "job_version": 0, "lateness_ms": 0}
         values |= {"method": "", "url": "", "duration_ms": 60_000 * minutes} | columns
-        with self.door.history.cursor() as db:
+        with self.api_node.history.cursor() as db:
             db.execute(
                 "INSERT INTO executions BY NAME SELECT 'exe_' || $job_id || due AS id, "
                 f"{', '.join(f'${key} AS {key}' for key in values)}, "
@@ -72,7 +72,7 @@ class Cluster:
         busy = np.tile(3600.0 * (np.arange(24) == 22), 21)
         hours = HourlySeries(first=NOW_US // HOUR_US - len(busy), values=busy)
         load, duration, *_ = job_cards(job.id, hours, runs, NOW_US)
-        self.door.store.apply(RecordModels(models=(load, duration)))
+        self.api_node.store.apply(RecordModels(models=(load, duration)))
 
     async def pause(self, name: str, first_day: int, days: int) -> None:
         since_us = NOW_US + first_day * DAY_US
@@ -81,7 +81,7 @@ class Cluster:
 
     def dollars(self, *, spent: bool = False) -> dict[str, float]:
         """Return the dollars that each budget expects for the rest of the month, or has spent."""
-        source = node_cost_source(self.door.store.view, self.door.history)
+        source = node_cost_source(self.api_node.store.view, self.api_node.history)
         outlooks = {status.name: status.outlook for status in budget_statuses(source, NOW_US)}
         return {
             name: round((outlook.spent if spent else outlook.expected - outlook.spent) / 1e15, 2)
@@ -94,11 +94,11 @@ class Cluster:
 
 @pytest.fixture
 async def cluster(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> Cluster:
-    cluster = Cluster(door, client)
+    cluster = Cluster(api_node, client)
     await cluster.post("rates", name="dollar-an-hour", cpus=1, cpu_hour=1)
-    monkeypatch.setattr(door.clock, "now_us", lambda: NOW_US)
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: NOW_US)
     return cluster
 
 
@@ -208,7 +208,7 @@ async def test_job_that_only_fails_now_has_a_warning_and_a_reason(cluster: Clust
     job = cluster.record("broken", NIGHTS[-20:], 0.1, status="failed")
     runs = Runs.of_values(TONIGHT_US - DAY_US * np.arange(100, 0, -1), np.full(100, 3_600_000.0))
     runs.failed[-20:] = True
-    cluster.door.store.apply(RecordModels(models=(duration_card(job.id, runs, NOW_US),)))
+    cluster.api_node.store.apply(RecordModels(models=(duration_card(job.id, runs, NOW_US),)))
     (warning,) = (await data(cluster.client, "forecasts/batch", hours="21:00-23:00"))["warnings"]
     assert "the last 20 runs failed" in warning["summary"]
     forecast = await cluster.forecast("broken")

@@ -15,9 +15,9 @@ SPOOL = "var/spool/cron/crontabs"
 
 
 class AdoptedMachine:
-    def __init__(self, root, door, client, host="web1"):
-        self.root, self.door, self.client, self.host = root, door, client, host
-        self.view = door.store.view
+    def __init__(self, root, api_node, client, host="web1"):
+        self.root, self.api_node, self.client, self.host = root, api_node, client, host
+        self.view = api_node.store.view
         uid = os.getuid()
         self.write("etc/passwd", "".join(f"{n}:x:{uid}:0::/:\n" for n in ("root", "ann", "bob")))
         (root / "run").mkdir()

@@ -28,7 +28,7 @@ from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.shapes import ResponseValidator
 
 SECURE = {"url": "https://server.test/"}
@@ -43,8 +43,8 @@ HAS_NAME = {"condition": {"field": "name", "operator": "not_equals", "value": "f
 class Cluster:
     """A node with an administrator's client and a simulated status of its peers."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient):
-        self.door = door
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient):
+        self.api_node = api_node
         self.client = client
         self.alarms: list[str] = []
         self.nodes = [
@@ -52,7 +52,7 @@ class Cluster:
             | {"clock_agrees": True}
             for n in range(3)
         ]
-        door.status = lambda *_: {"nodes": self.nodes, "alarms": self.alarms}
+        api_node.status = lambda *_: {"nodes": self.nodes, "alarms": self.alarms}
 
     async def controls(self, framework: str) -> dict[str, dict[str, Any]]:
         response = await self.client.get(f"/api/v1/compliance/{framework}")
@@ -74,13 +74,13 @@ class Cluster:
     def save(self, kind: str, name: str, namespace: str = "", own: Any = None, **body: Any) -> None:
         """Store a resource without the API, which would refuse it or is not reachable yet."""
         draft = Draft(kind=kind, namespace=namespace, name=name, body=body, own=own)
-        self.door.store.apply(ApplyResources(save=(draft,)))
+        self.api_node.store.apply(ApplyResources(save=(draft,)))
 
     def delete(self, *keys: str) -> None:
-        self.door.store.apply(ApplyResources(delete=keys))
+        self.api_node.store.apply(ApplyResources(delete=keys))
 
     def in_days(self, days: float, offset_hours: int = 0) -> str:
-        moment = to_datetime(self.door.clock.now_us()) + timedelta(days=days)
+        moment = to_datetime(self.api_node.clock.now_us()) + timedelta(days=days)
         return moment.astimezone(timezone(timedelta(hours=offset_hours))).isoformat()
 
     def attest(self, days_from_now: int) -> None:
@@ -90,7 +90,7 @@ class Cluster:
 
     def deliver(self, error: str = "") -> None:
         """Record an attempt to send a message to the channel `ops`."""
-        now = self.door.clock.now_us()
+        now = self.api_node.clock.now_us()
         result = {"error": error} if error else {"delivered_us": now}
         message = Message(
             id="m",
@@ -109,46 +109,52 @@ class Cluster:
             last_us=now,
             messages=(message,),
         )
-        epoch = self.door.store.view.epoch
-        self.door.store.apply(RecordIncidents(epoch=epoch, incidents=(incident,)))
+        epoch = self.api_node.store.view.epoch
+        self.api_node.store.apply(RecordIncidents(epoch=epoch, incidents=(incident,)))
 
     def back_up(self, **state: Any) -> None:
         self.save("backup", "nightly", place="/mnt/backups")
-        epoch, archived = self.door.store.view.epoch, BackupProgress(**state)
-        self.door.store.apply(NoteBackup(epoch=epoch, backup="nightly", archived=archived))
+        epoch, archived = self.api_node.store.view.epoch, BackupProgress(**state)
+        self.api_node.store.apply(NoteBackup(epoch=epoch, backup="nightly", archived=archived))
 
     async def sign_audit(self) -> None:
         for _ in range(2):  # the second pass verifies the signature
-            assert self.door.history.wait_for(self.door.store.index, 60)
-            await self.door.audit_verifier.verify()
+            assert self.api_node.history.wait_for(self.api_node.store.index, 60)
+            await self.api_node.audit_verifier.verify()
 
 
 @contextmanager
-def node(folder: Path) -> Iterator[Door]:
+def node(folder: Path) -> Iterator[ApiNode]:
     """A node that requires authentication."""
-    door = Door(folder, load_config(None, {"auth": AUTH, "cluster": {"data_dir": str(folder)}}))
-    door.start()
+    api_node = ApiNode(
+        folder, load_config(None, {"auth": AUTH, "cluster": {"data_dir": str(folder)}})
+    )
+    api_node.start()
     try:
-        yield door
+        yield api_node
     finally:
-        door.stop()
+        api_node.stop()
 
 
 @asynccontextmanager
-async def empty_cluster(door: Door, **settings: Any) -> AsyncIterator[Cluster]:
+async def empty_cluster(api_node: ApiNode, **settings: Any) -> AsyncIterator[Cluster]:
     """Reset a node to one administrator and `settings`, which is faster than a new node."""
     config = load_config(None, {"auth": AUTH, "history": {"retention": RETENTION}} | settings)
-    door.history.node_retention = retention(config)
-    callers = Callers(config.auth, door.store, door.clock, door.services.callers.sessions)
-    door.app.state.visible = ServiceScopes(replace(door.services, config=config, callers=callers))
-    view = door.store.view
+    api_node.history.node_retention = retention(config)
+    callers = Callers(
+        config.auth, api_node.store, api_node.clock, api_node.services.callers.sessions
+    )
+    api_node.app.state.visible = ServiceScopes(
+        replace(api_node.services, config=config, callers=callers)
+    )
+    view = api_node.store.view
     for job in view.jobs():
-        door.store.apply(DeleteJob(id=job.id))
-    transport = httpx.ASGITransport(app=ResponseValidator(door.app))
+        api_node.store.apply(DeleteJob(id=job.id))
+    transport = httpx.ASGITransport(app=ResponseValidator(api_node.app))
     async with httpx.AsyncClient(
         transport=transport, base_url="http://127.0.0.1", headers=bearer(ADMIN)
     ) as client:
-        cluster = Cluster(door, client)
+        cluster = Cluster(api_node, client)
         cluster.delete(*(resource.key for resource in view.resources()))
         assert (view.resources(), view.jobs()) == ([], ())
         cluster.save("user", "root", roles=["admin"])
@@ -198,7 +204,7 @@ async def admin_keys(cluster: Cluster) -> None:
 def sso_administrators(cluster: Cluster) -> None:
     for number in range(5):
         identity = Identity(groups=("admins",))
-        cluster.door.store.apply(RecordIdentity(name=f"ann{number}", identity=identity))
+        cluster.api_node.store.apply(RecordIdentity(name=f"ann{number}", identity=identity))
 
 
 async def workflow_author(cluster: Cluster) -> None:
@@ -231,16 +237,16 @@ async def step_routed_nowhere(cluster: Cluster) -> None:
 async def expired_run(cluster: Cluster) -> None:
     run = await cluster.create("jobs/default/good/trigger")
     execution = run.get("execution_id") or run["id"]
-    cluster.door.begin(execution)
-    cluster.door.finish(execution)
-    assert cluster.door.history.wait_for(cluster.door.store.index, 60)
-    with cluster.door.history.cursor() as db:
+    cluster.api_node.begin(execution)
+    cluster.api_node.finish(execution)
+    assert cluster.api_node.history.wait_for(cluster.api_node.store.index, 60)
+    with cluster.api_node.history.cursor() as db:
         db.execute("UPDATE executions SET recorded_at = TIMESTAMP '2000-01-01'")
 
 
 async def altered_audit(cluster: Cluster) -> None:
     await cluster.sign_audit()
-    with cluster.door.history.cursor() as db:
+    with cluster.api_node.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'eve'")
     await cluster.sign_audit()
     await cluster.job("later")

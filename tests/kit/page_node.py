@@ -39,7 +39,7 @@ class PageNode:
     def serve(self, folder: Path, **settings: Any) -> Iterator[PageNode]:
         config = load_config(None, {"cluster": {"data_dir": str(folder)}, **settings})
         with server(folder, config, seen=self._recording) as served, pages_of(served.url) as pages:
-            self.url, self.door = served.url, served.door
+            self.url, self.api_node = served.url, served.api_node
             self.pages, self.client = pages, pages.client
             self.set_status()
             yield self
@@ -67,10 +67,10 @@ class PageNode:
 
     def set_status(self, peers: Sequence[PeerStatus] = (), **fields: Any) -> None:
         """Make the node report the full status of a Raft leader with these peers."""
-        door = self.door
+        api_node = self.api_node
 
         def status(*_: object) -> dict[str, Any]:
-            index = door.store.index
+            index = api_node.store.index
             raft = SimpleNamespace(
                 leader="chronos-1",
                 term=1,
@@ -86,16 +86,16 @@ class PageNode:
             )
             described = describe(
                 raft=raft,
-                view=door.store.view,
-                history=door.history,
+                view=api_node.store.view,
+                history=api_node.history,
                 own_address="chronos-1",
                 node_id="chronos-1",
                 is_leader=True,
                 backfilling=False,
             )
-            return {**type(door).status(door), **described, **fields}
+            return {**type(api_node).status(api_node), **described, **fields}
 
-        door.status = status
+        api_node.status = status
 
     def create_job(self, name: str, **fields: Any) -> Any:
         """Create a job that calls a URL every night, without retries."""
@@ -106,7 +106,7 @@ class PageNode:
     def start_run(self, job: Any) -> str:
         """Start a run of a job, and return its ID."""
         run = self.client.jobs.trigger(job["id"])["id"]
-        self.door.begin(run)
+        self.api_node.begin(run)
         return run
 
     def finished_run(
@@ -115,12 +115,12 @@ class PageNode:
         """Run a job to its end, and return the ID of the run."""
         run = self.start_run(job)
         is_explained = response and outcome is AttemptOutcome.FAILED
-        self.door.finish(run, outcome, response, error="HTTP 500" if is_explained else "")
+        self.api_node.finish(run, outcome, response, error="HTTP 500" if is_explained else "")
         self.wait_for_history()
         return run
 
     def wait_for_history(self) -> None:
-        assert self.door.history.wait_for(self.door.store.index, 120)
+        assert self.api_node.history.wait_for(self.api_node.store.index, 120)
 
 
 def texts(app: AppTest) -> str:

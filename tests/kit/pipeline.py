@@ -20,8 +20,8 @@ from engine.state.messages import Accepted
 from engine.state.messages.executions import RecordExecutions
 from engine.state.messages.repairs import AdvanceRepair
 from engine.state.snapshot import decode_state, encode_state
+from tests.kit.api_node import scratch_api_node
 from tests.kit.clocks import SetClock
-from tests.kit.door import scratch_door
 
 TARGET = "https://target.test/"
 
@@ -38,13 +38,13 @@ class Pipeline:
     `responds`, no request gets a response. Every response reports `metrics`.
     """
 
-    def __init__(self, door, client):
-        self.door, self.client, self.view = door, client, door.store.view
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.view = api_node, client, api_node.store.view
         self.done, self.failing, self.slow = [], set(), set()
         self.unanswered, self.responds, self.metrics = {}, True, {}
         self._leads_since = 0
         self._events = 0
-        door.store.subscribe(self._count_events)
+        api_node.store.subscribe(self._count_events)
 
     async def call(self, path, body=None, *, method=None, status=None):
         method = method or ("GET" if body is None else "POST")
@@ -120,12 +120,12 @@ class Pipeline:
         return (await self.call(f"jobs/default/{job}"))["health"]
 
     def sql(self, query):
-        assert self.door.history.wait_for(self.view.applied_index, 10)
-        with self.door.history.cursor() as db:
+        assert self.api_node.history.wait_for(self.view.applied_index, 10)
+        with self.api_node.history.cursor() as db:
             return db.execute(f"WITH work AS ({VIEWS['work'].definition}) {query}").fetchall()
 
     def run_until(self, time):
-        clock = self.door.clock
+        clock = self.api_node.clock
         while clock.wall < at(time):
             due = [
                 *self.view.next_fires().values(),
@@ -135,7 +135,7 @@ class Pipeline:
             self.settle()
 
     def down_until(self, time):
-        self.door.clock.pass_(at(time) - self.door.clock.wall)
+        self.api_node.clock.pass_(at(time) - self.api_node.clock.wall)
         self._leads_since = at(time)
         self.settle()
 
@@ -145,15 +145,15 @@ class Pipeline:
         while before != self._events:
             before = self._events
             for command in self._commands():
-                result = self.door.store.apply(command)
+                result = self.api_node.store.apply(command)
                 assert isinstance(result, Accepted), result
-            self.door.prepare()
+            self.api_node.prepare()
 
     def _count_events(self, committed):
         self._events += len(committed.events)
 
     def _commands(self):
-        view, now, epoch = self.view, self.door.store.now_us(), self.view.epoch
+        view, now, epoch = self.view, self.api_node.store.now_us(), self.view.epoch
         runs = [run.id for run in view.open_executions()]
         planned = plan(
             view,
@@ -214,9 +214,9 @@ async def open_pipeline(data_dir):
     """Yield a pipeline at noon on 10 March. Its final state must survive a snapshot."""
     clock = SetClock()
     clock.wall = at("10 12:00")
-    async with scratch_door(data_dir, clock=clock) as (door, client):
-        yield Pipeline(door, client)
-        state = door.store.view._state
+    async with scratch_api_node(data_dir, clock=clock) as (api_node, client):
+        yield Pipeline(api_node, client)
+        state = api_node.store.view._state
         assert decode_state(encode_state(state)).work == state.work
 
 

@@ -9,7 +9,7 @@ import httpx
 
 from app.features.gitops.controller import GitOpsController
 from engine.model.resource import Resource
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 
 def job(name: str, schedule: str = "@daily", **more: Any) -> str:
@@ -20,22 +20,22 @@ def job(name: str, schedule: str = "@daily", **more: Any) -> str:
 class GitOpsNode:
     """A leader node with a GitOps controller for one repository."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
-        self.door, self.client = door, client
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient, folder: Path):
+        self.api_node, self.client = api_node, client
         self.syncing = GitOpsController(
             "chronos-1",
-            door.store,
-            door.gate,
-            epoch=lambda: door.store.view.epoch,
-            clock=door.clock,
-            egress=door.opener.egress,
+            api_node.store,
+            api_node.gate,
+            epoch=lambda: api_node.store.view.epoch,
+            clock=api_node.clock,
+            egress=api_node.opener.egress,
             folder=folder,
-            contents=door.context.dispatch.contents,
+            contents=api_node.context.dispatch.contents,
         )
 
     @property
     def resource(self) -> Resource:
-        (repository,) = self.door.store.view.resources("repository")
+        (repository,) = self.api_node.store.view.resources("repository")
         return repository
 
     async def look(self) -> dict[str, Any]:
@@ -59,4 +59,4 @@ class GitOpsNode:
         assert response.is_success, response.text
 
     def jobs(self) -> set[str]:
-        return {stored.name for stored in self.door.store.view.jobs()}
+        return {stored.name for stored in self.api_node.store.view.jobs()}

@@ -14,7 +14,7 @@ from app.api.connections import connection_limited_protocol
 from app.config.load import Config
 from app.node.hooks import call_all
 from engine.core.clock import Clock
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 
 class ServedNode:
@@ -29,14 +29,14 @@ class ServedNode:
         websockets: bool = False,
         clock: Clock | None = None,
     ):
-        self.door = Door(data_dir, config, clock=clock)
-        self.door.start()
+        self.api_node = ApiNode(data_dir, config, clock=clock)
+        self.api_node.start()
         self.socket = socket.create_server(("127.0.0.1", 0))
         # Accepted connections inherit this. Without it, each response waits for a delayed ACK.
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.url = f"http://127.0.0.1:{self.socket.getsockname()[1]}"
         config = uvicorn.Config(
-            seen(self.door.app),
+            seen(self.api_node.app),
             log_config=None,
             lifespan="off",
             ws="websockets-sansio" if websockets else "none",
@@ -47,9 +47,9 @@ class ServedNode:
         self.thread.start()
 
     def stop(self) -> None:
-        self.door.live.stop()
-        call_all(self.door.hooks.before_api_stop)
+        self.api_node.live.stop()
+        call_all(self.api_node.hooks.before_api_stop)
         self.server.should_exit = True
         self.thread.join(10)
         self.socket.close()
-        self.door.stop()
+        self.api_node.stop()

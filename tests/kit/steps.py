@@ -33,9 +33,9 @@ async def create_nightly(client):
     await create(client, "workflows", {"name": "nightly", "nodes": NODES, "tags": {"team": "etl"}})
 
 
-def advance(door):
+def advance(api_node):
     """Do the leader's work until only targets are awaited; return their requests by job name."""
-    store, view = door.store, door.store.view
+    store, view = api_node.store, api_node.store.view
     book = PolicyCache(view.resources, lambda: view.resource_changes)
     policies = RunPolicies(book, suspensions=view.suspensions)
     while True:
@@ -46,16 +46,16 @@ def advance(door):
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         elif command := due.plan(store.now_us(), epoch=view.epoch, policies=policies or None):
             store.apply(command)
-        elif not door.prepare():
+        elif not api_node.prepare():
             break
     requests = (Request(execution=run, job=view.sent_by(run)) for run in view.open_executions())
     sent = (request for request in requests if request.job.spec.has_target)
     return sorted(sent, key=lambda request: request.job.name)
 
 
-async def start_nightly(door, client, **options):
+async def start_nightly(api_node, client, **options):
     """Start a run; return its id and the requests of its steps."""
     run = await create(client, "workflows/default/nightly/trigger", {}, **options)
-    requests = advance(door)
+    requests = advance(api_node)
     assert [request.job.name for request in requests] == SENDERS
     return run["id"], requests

@@ -29,7 +29,7 @@ from engine.raft.replica import Replica
 from engine.scheduler.loop import Scheduler
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import AttemptBegun, FiresSkipped
-from tests.kit.door import LogStore
+from tests.kit.api_node import LogStore
 from tests.simulation.loop import VirtualLoop
 from tests.simulation.mixes.node import PlainKeyring
 

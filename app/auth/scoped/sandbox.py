@@ -40,7 +40,7 @@ class VisibleSandbox:
         visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlQueryResult:
-        """Run a query with the caller's read permissions, ignoring any passed in `visibility`."""
+        """Run a query with the caller's read permissions, whatever `visibility` is."""
         return self._unscoped.query(
             sql,
             limit,
@@ -62,7 +62,7 @@ class VisibleSandbox:
         visibility: Visibility = FULL_VISIBILITY,
         context: QueryContext = PLAIN_QUERY,
     ) -> SqlStream:
-        """Stream a result with the caller's read permissions, ignoring any passed in `visibility`."""
+        """Stream a result with the caller's read permissions, whatever `visibility` is."""
         return self._unscoped.stream(
             sql,
             format,

@@ -23,7 +23,7 @@ from engine.model.kinds import KINDS
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.view import View
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.sizes import slow_cases
 
 UNFILTERED_MEMBERS = frozenset(
@@ -112,8 +112,8 @@ BLUE, RED = "canary-of-blue", "canary-of-red"
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -126,7 +126,7 @@ def test_every_route_needs_a_permission_or_is_public() -> None:
 
 @pytest.mark.slow
 async def test_every_route_needs_a_key_and_a_403_names_the_permission(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     role = "worker"  # test_roles.py calls every route with the other roles
     _, client = pair
@@ -162,7 +162,7 @@ def test_scoped_view_filters_or_explicitly_shares_every_member() -> None:
 
 
 async def plant(
-    door: Door, client: httpx.AsyncClient, namespace: str, canary: str
+    api_node: ApiNode, client: httpx.AsyncClient, namespace: str, canary: str
 ) -> dict[str, str]:
     """Put a marker in every kind of resource of a namespace, and return the created IDs."""
     root, scope = bearer(ADMIN), {"namespace": namespace}
@@ -184,8 +184,8 @@ async def plant(
         },
     )
     run = await made(f"/api/v1/jobs/{job['id']}/trigger", {})
-    door.begin(run["id"])
-    door.finish(run["id"])
+    api_node.begin(run["id"])
+    api_node.finish(run["id"])
     waiting = await made(f"/api/v1/jobs/{job['id']}/trigger", {})
     pause = await made("/api/v1/pauses", {"scope": f"job:{job['id']}", "note": canary, "for": "1h"})
     policy = {"rules": [{"message": canary}], "namespaces": [namespace], "action": "warn"}
@@ -220,7 +220,7 @@ async def plant(
         | {"semaphores": [f"s-{canary}"]},
     )
     for _ in range(2):  # one run holds the permit and the other waits for it
-        door.begin((await made(f"/api/v1/jobs/{shared['id']}/trigger", {}))["id"])
+        api_node.begin((await made(f"/api/v1/jobs/{shared['id']}/trigger", {}))["id"])
     incident = Incident(
         id=f"inc_{namespace}",
         key=canary,
@@ -232,8 +232,8 @@ async def plant(
         jobs=(job["id"],),
         jobs_total=1,
     )
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(incident,)))
-    assert door.history.wait_for(door.store.view.applied_index, 60)
+    api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=(incident,)))
+    assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
     return {
         "job": job["id"],
         "run": run["id"],
@@ -276,11 +276,11 @@ def paths(ids: dict[str, str], canary: str, namespace: str) -> Iterator[str]:
 
 @pytest.mark.slow
 async def test_tenants_never_see_each_others_data(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
-    blue = await plant(door, client, "blue", BLUE)
-    await plant(door, client, "red", RED)
+    api_node, client = pair
+    blue = await plant(api_node, client, "blue", BLUE)
+    await plant(api_node, client, "red", RED)
     red = await issue_key(client, "red", ["admin"], "red")
     params = {"/api/v1/search": {"q": "canary"}, "/api/v1/auth/can-i": {"permission": "job:read"}}
     own_count = 0
@@ -297,10 +297,10 @@ async def test_tenants_never_see_each_others_data(
 
 
 async def test_other_tenants_resources_cannot_be_changed_or_guessed(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
-    blue = await plant(door, client, "blue", BLUE)
+    api_node, client = pair
+    blue = await plant(api_node, client, "blue", BLUE)
     red = await issue_key(client, "red", ["admin"], "red")
     job, location = f"/api/v1/jobs/{blue['job']}", {"namespace": "blue", "name": f"s-{BLUE}"}
     secret = {"kind": "secret", "value": BLUE, **location}
@@ -351,12 +351,12 @@ async def test_other_tenants_resources_cannot_be_changed_or_guessed(
     ],
 )
 async def test_sql_does_not_expose_other_tenants(
-    pair: tuple[Door, httpx.AsyncClient], sql: str
+    pair: tuple[ApiNode, httpx.AsyncClient], sql: str
 ) -> None:
-    door, client = pair
-    blue = await plant(door, client, "blue", BLUE)
-    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
-    door.export()
+    api_node, client = pair
+    blue = await plant(api_node, client, "blue", BLUE)
+    api_node.history.set_jobs_source(CurrentJobs(api_node.store.view, api_node.clock))
+    api_node.export()
     red = await issue_key(client, "red", ["viewer"], "red")
     visible, hidden = [
         (await client.post("/api/v1/sql", json={"sql": sql}, headers=headers)).text
@@ -368,12 +368,12 @@ async def test_sql_does_not_expose_other_tenants(
 
 @pytest.mark.slow
 async def test_a_streamed_result_has_only_the_rows_that_the_caller_may_see(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
-    await plant(door, client, "blue", BLUE)
-    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
-    door.export()
+    api_node, client = pair
+    await plant(api_node, client, "blue", BLUE)
+    api_node.history.set_jobs_source(CurrentJobs(api_node.store.view, api_node.clock))
+    api_node.export()
     red = await issue_key(client, "red", ["viewer"], "red")
     for table in ("executions", "attempts", "jobs"):
         body = {"sql": f"SELECT namespace FROM {table} LEFT JOIN (FROM steps LIMIT 1) ON true"}
@@ -385,11 +385,11 @@ async def test_a_streamed_result_has_only_the_rows_that_the_caller_may_see(
 
 @pytest.mark.slow
 async def test_a_query_report_has_only_the_rows_that_the_caller_may_see(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
-    await plant(door, client, "blue", BLUE)
-    door.export()
+    api_node, client = pair
+    await plant(api_node, client, "blue", BLUE)
+    api_node.export()
     red = await issue_key(client, "red", ["viewer"], "red")
     body = {"sql": "SELECT job_name FROM executions", "format": "html"}
     for headers, is_visible in ((bearer(ADMIN), True), (red, False)):

@@ -16,7 +16,7 @@ from engine.core.ids import ping_key
 from engine.model.jobs.document import parse_job
 from engine.state.messages.jobs import CreateJobs, NewJob
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
 OTHER_KEY = "0c1d2e3f-d4c7-4bf5-bcc8-b8d8a82ea278"
@@ -24,10 +24,10 @@ JOB = "/api/v1/jobs/default/backup"
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         client.headers.update(bearer(ADMIN))
-        yield door, client
+        yield api_node, client
 
 
 def heartbeat(**options: str) -> dict[str, Any]:
@@ -53,7 +53,7 @@ async def reader(client: httpx.AsyncClient, *permissions: str) -> dict[str, str]
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"key": KEY}], ids=["generated", "chosen"])
 async def test_reader_cannot_find_the_ping_url_anywhere(
-    door: Door, client: httpx.AsyncClient, options: dict[str, str]
+    api_node: ApiNode, client: httpx.AsyncClient, options: dict[str, str]
 ) -> None:
     job = await data(client.post("/api/v1/jobs", json=heartbeat(**options)))
     key = job["ping"].removeprefix("/ping/")
@@ -61,10 +61,10 @@ async def test_reader_cannot_find_the_ping_url_anywhere(
     await data(client.patch(JOB, json={"description": "edited"}))
     auditor = await reader(client, "job:read", "execution:read", "admin:audit")
     assert (await client.delete(f"/api/v3/checks/{key}", headers=auditor)).status_code == 403
-    await door.attempts.flush(whole=True)
-    assert door.history.wait_for(door.store.view.applied_index, 60)
-    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
-    door.export()
+    await api_node.attempts.flush(whole=True)
+    assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
+    api_node.history.set_jobs_source(CurrentJobs(api_node.store.view, api_node.clock))
+    api_node.export()
     paths = (
         *(JOB + below for below in ("", "/versions", "/versions/1", "/executions", "/why")),
         *("/api/v1/jobs", "/api/v1/events/recent", "/api/v1/search?q=backup", "/api/v3/checks"),
@@ -78,10 +78,10 @@ async def test_reader_cannot_find_the_ping_url_anywhere(
         assert response.is_success, response.text
         assert key not in response.text, response.url
     assert await accepted(client, ping_key(job["id"])) == [False]
-    caller = door.services.callers.by_key(auditor["Authorization"].removeprefix("Bearer "))
+    caller = api_node.services.callers.by_key(auditor["Authorization"].removeprefix("Bearer "))
     assert caller is not None
     with pytest.raises(Refused, match="job:trigger"):
-        await room_access(door.services, caller, f"job/{job['id']}")
+        await room_access(api_node.services, caller, f"job/{job['id']}")
 
 
 async def test_user_who_may_trigger_the_job_sees_its_ping_url(client: httpx.AsyncClient) -> None:
@@ -110,12 +110,12 @@ async def test_edits_and_rollbacks_keep_the_url(client: httpx.AsyncClient) -> No
 
 
 async def test_a_deployed_url_works_until_the_key_is_changed(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     identity = "job_0123456789abcdef0123"
     spec, _ = parse_job(heartbeat(key=KEY))
     released = NewJob(id=identity, spec=spec, enabled=False, next_us=None)
-    door.store.apply(CreateJobs(jobs=(released,)))
+    api_node.store.apply(CreateJobs(jobs=(released,)))
     keys = ping_key(identity), KEY, OTHER_KEY
     await data(client.patch(JOB, json={"description": "edited"}))
     assert await accepted(client, *keys) == [True, True, False]

@@ -21,8 +21,8 @@ from app.config.load import load_config
 from engine.core.errors import InvalidDocument
 from engine.state.messages import Accepted, Command, Result
 from tests.features.jobs.test_api import document
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.cluster import ROOT
-from tests.kit.door import Door, open_door
 
 JOBS = "/api/v1/jobs"
 
@@ -112,7 +112,7 @@ async def test_a_job_named_like_an_action_can_be_triggered_and_edited(
     ],
 )
 async def test_write_finds_a_resource_not_yet_replicated_to_this_node(
-    door: Door,
+    api_node: ApiNode,
     client: httpx.AsyncClient,
     monkeypatch: pytest.MonkeyPatch,
     method: str,
@@ -125,7 +125,7 @@ async def test_write_finds_a_resource_not_yet_replicated_to_this_node(
         "/api/v1/queries": {"name": "one", "sql": "SELECT 1"},
     }
     commands: list[Any] = []
-    propose = door.store.propose
+    propose = api_node.store.propose
 
     async def elsewhere(command: Command, **_: Any) -> Result:
         commands.append(command)
@@ -134,14 +134,14 @@ async def test_write_finds_a_resource_not_yet_replicated_to_this_node(
     async def behind(command: Command, **options: Any) -> Result:
         """Apply the commands acknowledged elsewhere, then propose this one."""
         while commands:
-            door.store.apply(commands.pop(0))
+            api_node.store.apply(commands.pop(0))
         return await propose(command, **options)
 
-    monkeypatch.setattr(door.store, "propose", elsewhere)
+    monkeypatch.setattr(api_node.store, "propose", elsewhere)
     for url, payload in documents.items():
         with contextlib.suppress(Exception):  # this node cannot read the resource back yet
             await client.post(url, json=payload)
-    monkeypatch.setattr(door.store, "propose", behind)
+    monkeypatch.setattr(api_node.store, "propose", behind)
     response = await client.request(method, path, json=body)
     assert response.status_code < 300, response.text
 
@@ -178,7 +178,7 @@ async def test_body_that_would_be_ignored_is_rejected(client: httpx.AsyncClient)
     assert (await client.post(path, json={})).status_code == 202
 
 
-async def test_body_format_is_detected(client: httpx.AsyncClient, door: Door) -> None:
+async def test_body_format_is_detected(client: httpx.AsyncClient, api_node: ApiNode) -> None:
     async def send(name: str, kind: str, text: str = "") -> int:
         text = text or yaml.safe_dump(document(name=name))
         return (await client.post(JOBS, content=text, headers={"Content-Type": kind})).status_code
@@ -191,7 +191,7 @@ async def test_body_format_is_detected(client: httpx.AsyncClient, door: Door) ->
     assert await send("e", "text/json", as_curl_sends_it.replace('"d"', '"e"')) == 201
     as_windows_saves_it = "\ufeff" + as_curl_sends_it.replace('"d"', '"f"')
     assert await send("f", "application/json", as_windows_saves_it) == 201
-    assert [job.name for job in door.store.view.jobs()] == ["a", "d", "e", "f"]
+    assert [job.name for job in api_node.store.view.jobs()] == ["a", "d", "e", "f"]
 
 
 async def test_cors_allows_only_listed_origins(tmp_path: Path) -> None:
@@ -200,7 +200,7 @@ async def test_cors_allows_only_listed_origins(tmp_path: Path) -> None:
         "cluster": {"data_dir": str(tmp_path)},
         "server": {"http": {"cors_origins": [listed]}},
     }
-    async with open_door(tmp_path, load_config(None, settings)) as (_, client):
+    async with open_api_node(tmp_path, load_config(None, settings)) as (_, client):
 
         def page(origin: str, **more: str) -> dict[str, str]:
             return {"Origin": origin, "Sec-Fetch-Site": "cross-site", **more}

@@ -17,7 +17,7 @@ from app.config.load import load_config
 from app.features.notifications.phone_api import FILES
 from engine.state.messages import Committed
 from tests.kit.access import ADMIN, bearer, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 NO_CHECK = "00000000-0000-0000-0000-000000000000"
 ENCRYPTED = {"field": "webhook.url", "operator": "starts_with", "value": "https://"}
@@ -25,17 +25,17 @@ POLICY = {"id": "encrypted", "rules": [{"condition": ENCRYPTED, "message": "Use 
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
     auth = {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}]}
     http = {"limits": {"per_address": "5000/h", "per_caller": "5000/h", "events_per_caller": "2/h"}}
     flags = {"cluster": {"data_dir": str(tmp_path)}, "auth": auth, "server": {"http": http}}
-    async with open_door(tmp_path, load_config(None, flags)) as opened:
+    async with open_api_node(tmp_path, load_config(None, flags)) as opened:
         yield opened
 
 
-def routes(door: Door) -> list[Route]:
-    door.app.state.router.load_all()
-    all_routes = [route for route in door.app.routes if isinstance(route, Route)]
+def routes(api_node: ApiNode) -> list[Route]:
+    api_node.app.state.router.load_all()
+    all_routes = [route for route in api_node.app.routes if isinstance(route, Route)]
     return [
         route
         for route in all_routes
@@ -45,19 +45,19 @@ def routes(door: Door) -> list[Route]:
 
 async def test_every_request_passes_the_same_checks_in_the_same_order(
     size,
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     nobody = await issue_key(client, "nobody", [])
     elsewhere = await issue_key(client, "elsewhere", ["developer"], "red")
     created = await client.post("/api/v1/policies", json=POLICY, headers=bearer(ADMIN))
     assert created.status_code == 201, created.text
-    limits = door.app.state.limits
+    limits = api_node.app.state.limits
     addresses = (f"10.0.{high}.{low}" for high in range(250) for low in range(250))
-    transport = httpx.ASGITransport(door.app)
+    transport = httpx.ASGITransport(api_node.app)
     caller = httpx.AsyncClient(transport=transport, base_url="http://127.0.0.1")
     committed: list[Committed] = []
-    door.replica.subscribe(committed.append)
+    api_node.replica.subscribe(committed.append)
 
     async def ask(route: Route, address: str, headers: dict[str, str]) -> tuple[int, str]:
         method = min((route.methods or {"GET"}) - {"HEAD"})
@@ -66,7 +66,7 @@ async def test_every_request_passes_the_same_checks_in_the_same_order(
         response = await caller.request(method, path, headers=headers)
         return response.status_code, response.text
 
-    for route in list(routes(door))[:: size(quick=20, full=1)]:
+    for route in list(routes(api_node))[:: size(quick=20, full=1)]:
         context = f"{route.methods} {route.path_format}"
         wrong = bearer("a key that nobody has")
         # 1. The address rate limit, before authentication.
@@ -108,18 +108,18 @@ def test_static_files_are_rate_limited() -> None:
 
 
 async def test_response_reports_the_remaining_rate_limit(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
-    before = door.clock.now_us() // 1_000_000
+    api_node, client = pair
+    before = api_node.clock.now_us() // 1_000_000
     response = await client.get("/api/v1/jobs", headers=bearer(ADMIN))
-    after = door.clock.now_us() // 1_000_000
+    after = api_node.clock.now_us() // 1_000_000
     assert response.headers["RateLimit-Policy"] == '"address";q=5000;w=3600, "caller";q=5000;w=3600'
     assert response.headers["RateLimit"] == '"address";r=4999;t=1, "caller";r=4999;t=1'
     assert response.headers["X-RateLimit-Limit"] == "5000"
     assert response.headers["X-RateLimit-Remaining"] == "4999"
     assert before + 1 <= int(response.headers["X-RateLimit-Reset"]) <= after + 1
-    door.app.state.limits.caller.bucket("root").here = 0
+    api_node.app.state.limits.caller.bucket("root").here = 0
     refused = await client.get("/api/v1/jobs", headers=bearer(ADMIN))
     assert refused.status_code == 429
     assert refused.json()["error"]["code"] == "RATE_LIMITED"
@@ -129,9 +129,11 @@ async def test_response_reports_the_remaining_rate_limit(
         assert "RateLimit" not in (await client.get(path)).headers
 
 
-async def test_events_have_a_rate_limit_of_their_own(pair: tuple[Door, httpx.AsyncClient]) -> None:
-    door, client = pair
-    limits = door.app.state.limits
+async def test_events_have_a_rate_limit_of_their_own(
+    pair: tuple[ApiNode, httpx.AsyncClient],
+) -> None:
+    api_node, client = pair
+    limits = api_node.app.state.limits
     limits.address.bucket("127.0.0.1").here = limits.caller.bucket("root").here = 0
     responses = [await client.post("/api/v1/events", json={}, headers=bearer(ADMIN)) for _ in "abc"]
     assert [response.status_code for response in responses] == [202, 202, 429]
@@ -154,5 +156,5 @@ def test_addresses_are_grouped_into_buckets(one: str, other: str, is_same: bool)
 
 
 async def test_no_rate_limit_without_authentication(tmp_path: Path) -> None:
-    async with open_door(tmp_path) as (_, client):
+    async with open_api_node(tmp_path) as (_, client):
         assert "RateLimit" not in (await client.get("/api/v1/jobs")).headers

@@ -25,8 +25,8 @@ from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.kinds.storage_location import Placed
+from tests.kit.api_node import open_api_node
 from tests.kit.certificates import Authority
-from tests.kit.door import open_door
 from tests.kit.push import Subscription
 
 LOOPBACK = ["127.0.0.0/8", "::1"]
@@ -98,7 +98,7 @@ async def press_test(client, plural, name, **document):
     return await client.post(f"/api/v1/{plural}/alpha/{name}/-/test")
 
 
-async def test_channels_and_connections_obey_the_hosts_of_their_namespace(door, client, server):
+async def test_channels_and_connections_obey_the_hosts_of_their_namespace(api_node, client, server):
     await create(client, "namespaces", name="alpha", denied_hosts=LOOPBACK)
     by_name = f"localhost:{server.server_port}"
     for number, address in enumerate(
@@ -117,7 +117,7 @@ async def test_channels_and_connections_obey_the_hosts_of_their_namespace(door, 
         assert response.status_code == 409, address
         assert DENIED in response.text, address
         with pytest.raises(Undelivered) as caught:
-            door.sender.test(f"channel/alpha/c{number}", "ann", 1)
+            api_node.sender.test(f"channel/alpha/c{number}", "ann", 1)
         assert caught.value.is_final, address
     for scheme in ("http", "redis"):
         response = await press_test(client, "connections", scheme, url=f"{scheme}://{by_name}")
@@ -140,17 +140,19 @@ async def test_apprise_is_checked_at_each_redirect_and_address(client, server):
     assert (server.requests, redirect_target.connections) == (["POST /in"], 0)
 
 
-async def test_only_infrastructure_ignores_a_connections_namespace(door, client, server, tmp_path):
+async def test_only_infrastructure_ignores_a_connections_namespace(
+    api_node, client, server, tmp_path
+):
     url = f"http://localhost:{server.server_port}"
     await create(client, "connections", namespace="alpha", name="c", url=url)
     await create(client, "clusters", name="other", connection="alpha/c")
     await create(client, "namespaces", name="alpha", denied_hosts=[*LOOPBACK, "localhost"])
     await create(client, "namespaces", name="beta", allowed_hosts=["localhost"])
-    egress = door.services.egress
+    egress = api_node.services.egress
     with pytest.raises(ChronosError, match=DENIED):
         await Fetcher(egress, tmp_path).checkout(RepositorySpec(url="/a/b", connection="alpha/c"))
     spec = RepositorySpec(url=f"{url}/a/b", forge="gitea", forge_connection="alpha/c")
-    async with await Forges(egress, Fetcher(egress, tmp_path), door.clock).open(spec) as forge:
+    async with await Forges(egress, Fetcher(egress, tmp_path), api_node.clock).open(spec) as forge:
         with pytest.raises(ForgeError, match=DENIED):
             await forge.pulls("main")
     webhook = {"connection": "alpha/c", "url": "/"}
@@ -162,8 +164,8 @@ async def test_only_infrastructure_ignores_a_connections_namespace(door, client,
         Placed(place="bucket", connection="alpha/c")
     )
     assert location.endpoint == url
-    (cluster,) = door.store.view.resources("cluster")
-    async with await door.context.get(cluster_connector).calls(cluster) as calls:
+    (cluster,) = api_node.store.view.resources("cluster")
+    async with await api_node.context.get(cluster_connector).calls(cluster) as calls:
         with pytest.raises(ChronosError):  # the server is not a cluster
             await calls.request("GET", "/")
     assert server.requests == ["GET /"]
@@ -184,8 +186,8 @@ async def test_calls_use_the_proxy_and_ca_file_of_the_node(tmp_path, server):
     http = {"proxy": f"http://{server.address}", "ca_file": str(authority.file)}
     config = load_config(None, {"dispatcher": {"http": http}})
     remote = f"{REMOTE}:{server.server_port}"
-    async with open_door(tmp_path / "node", config) as (door, client):
-        egress = door.services.egress
+    async with open_api_node(tmp_path / "node", config) as (api_node, client):
+        egress = api_node.services.egress
         await press_test(client, "channels", "far", address=f"http://{remote}/hook")
         assert server.requests == [f"POST http://{remote}/hook"]
 
@@ -222,10 +224,10 @@ def test_a_host_can_be_exempted_from_the_proxy():
 
 
 async def test_channel_and_connection_tests_count_against_the_quota(
-    door, client, server, monkeypatch
+    api_node, client, server, monkeypatch
 ):
-    now_us = door.clock.now_us()
-    monkeypatch.setattr(type(door.clock), "now_us", lambda _: now_us)
+    now_us = api_node.clock.now_us()
+    monkeypatch.setattr(type(api_node.clock), "now_us", lambda _: now_us)
     await create(client, "namespaces", name="alpha", quotas={"max_executions_per_minute": 3})
     url = f"http://{server.address}/"
     request = {"namespace": "alpha", "url": url}
@@ -237,17 +239,17 @@ async def test_channel_and_connection_tests_count_against_the_quota(
         assert response.status_code == 429, path
         assert "max_executions_per_minute of 3" in response.text
     assert server.connections == 3
-    assert door.store.view.begun_this_minute("alpha") == 3
+    assert api_node.store.view.begun_this_minute("alpha") == 3
 
     now_us += 60_000_000
     assert (await client.post("/api/v1/webhooks/test", json=request)).status_code == 200
 
 
 async def test_an_unsaved_channel_obeys_the_hosts_and_quota_of_its_namespace(
-    door, client, server, monkeypatch
+    api_node, client, server, monkeypatch
 ):
-    now_us = door.clock.now_us()
-    monkeypatch.setattr(type(door.clock), "now_us", lambda _: now_us)
+    now_us = api_node.clock.now_us()
+    monkeypatch.setattr(type(api_node.clock), "now_us", lambda _: now_us)
     await create(client, "namespaces", name="alpha", denied_hosts=LOOPBACK)
     await create(client, "namespaces", name="beta", quotas={"max_executions_per_minute": 1})
 
@@ -259,4 +261,4 @@ async def test_an_unsaved_channel_obeys_the_hosts_and_quota_of_its_namespace(
     assert server.connections == 0
     assert [(await send_test("beta")).status_code for _ in range(2)] == [200, 429]
     assert server.requests == ["POST /hook"]
-    assert not door.store.view.resources("channel")
+    assert not api_node.store.view.resources("channel")

@@ -44,7 +44,7 @@ class Node:
     async def log_in(self) -> Headers:
         """Create the viewer `ann`, and return the header of a session of hers."""
         await self.call("POST", "users", {"name": "ann", "roles": ["viewer"]})
-        return bearer(await self.served.door.services.callers.sessions.begin("ann"))
+        return bearer(await self.served.api_node.services.callers.sessions.begin("ann"))
 
     @asynccontextmanager
     async def events(self, headers: Headers) -> AsyncIterator[AsyncIterator[str]]:
@@ -148,7 +148,7 @@ async def test_a_shared_draft_closes_with_its_key(node: Node) -> None:
         await node.call("DELETE", "keys/ci")
         await asyncio.wait_for(socket.wait_closed(), 30)
     assert socket.close_code == revocation.TRY_AGAIN_LATER
-    assert node.served.door.context.get(rooms).members == 0
+    assert node.served.api_node.context.get(rooms).members == 0
     with pytest.raises(InvalidStatus, match="401"):
         await connect(url, additional_headers=key, proxy=None)
 
@@ -177,8 +177,8 @@ async def test_new_streaming_route_is_aborted_with_a_visible_error(node: Node) -
         yield b"first row\n"
         await asyncio.Event().wait()
 
-    node.served.door.app.state.router.load_all()
-    router = node.served.door.app.router
+    node.served.api_node.app.state.router.load_all()
+    router = node.served.api_node.app.router
     router.routes.append(Route("/download", lambda _: StreamingResponse(rows())))
     router.middleware_stack = router.app
     key = await issue_key(node.client, "ci", ["viewer"])

@@ -11,7 +11,7 @@ import pytest
 from engine.core.clock import HOUR_US, rfc3339
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 ROOT = bearer(ADMIN)
 HOOK = {"url": "http://127.0.0.1:9/"}
@@ -27,8 +27,8 @@ EXCEPTION = {
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -62,7 +62,7 @@ async def create_user_with_keys(
 
 
 async def test_exception_approval_needs_permission_and_a_different_user(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     await create_resource(client, "policies", id="p", rules=[{}], action="warn")
@@ -89,7 +89,7 @@ async def test_exception_approval_needs_permission_and_a_different_user(
 
 
 async def test_own_keys_do_not_bypass_separation_of_duties(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     four = {"permissions": ["job:*"], "not_own": ["job:enable"]}
@@ -114,7 +114,7 @@ async def test_own_keys_do_not_bypass_separation_of_duties(
 
 
 async def test_compliance_report_lists_users_who_can_enable_their_own_changes(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     await create_resource(
@@ -138,7 +138,7 @@ async def test_compliance_report_lists_users_who_can_enable_their_own_changes(
 
 
 async def test_tag_scoped_role_is_limited_to_its_tags(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     permissions = ["job:create", "job:update"]
@@ -156,7 +156,7 @@ async def test_tag_scoped_role_is_limited_to_its_tags(
 
 
 async def test_ordinary_user_cannot_bind_a_key_to_a_certificate(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     ann, _ = await create_user_with_keys(client, "ann", red="viewer")
@@ -165,7 +165,7 @@ async def test_ordinary_user_cannot_bind_a_key_to_a_certificate(
 
 
 async def test_errors_do_not_reveal_other_tenants_resources(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     red = await issue_key(client, "red", ["operator"], "red")
@@ -209,7 +209,7 @@ async def test_errors_do_not_reveal_other_tenants_resources(
 
 
 async def test_compliance_needs_cluster_access_and_checks_need_job_access(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     red = await issue_key(client, "red", ["admin"], "red")
@@ -222,19 +222,19 @@ async def test_compliance_needs_cluster_access_and_checks_need_job_access(
 
 
 async def test_role_from_a_later_release_grants_its_known_permissions(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     body = {"permissions": ["widget:read", "job:read"], "since": "2.0"}
     later = Draft(kind="role", namespace="", name="later", body=body)
-    door.store.apply(ApplyResources(save=(later,)))
+    api_node.store.apply(ApplyResources(save=(later,)))
     headers = await issue_key(client, "a", ["later"], "red")
     assert (await client.get("/api/v1/jobs", headers=headers)).status_code == 200
     assert (await client.get("/api/v1/executions", headers=headers)).status_code == 403
 
 
 async def test_visible_jobs_are_updated_after_each_edit(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     red, same = [await issue_key(client, name, ["viewer"], "red") for name in ("a", "b")]
@@ -247,13 +247,13 @@ async def test_visible_jobs_are_updated_after_each_edit(
 
 
 async def test_a_report_covers_only_the_runs_that_its_caller_may_see(pair) -> None:
-    door, client = pair
+    api_node, client = pair
     await create_resource(client, "namespaces", name="shop")
     viewer, _ = await create_user_with_keys(client, "ann", shop="viewer")
     run = {
         "job_name": "a",
         "status": "failed",
-        "completed_at": rfc3339(door.clock.now_us() - HOUR_US),
+        "completed_at": rfc3339(api_node.clock.now_us() - HOUR_US),
     }
     history = {"label": "old", "executions": [run | {"namespace": name} for name in ("shop", "x")]}
     assert (await client.post("/api/v1/history/import", json=history, headers=ROOT)).is_success

@@ -21,7 +21,7 @@ from engine.guard.roles import BUILT_IN
 from engine.model.permission import covers
 from engine.model.resource import key_of
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.routes.cases import CASES, WITHOUT_INPUT, Case
 from tests.kit.routes.data import Data
 
@@ -100,8 +100,8 @@ def without_debug_log() -> Iterator[None]:
 class Api:
     """Sends the request of a case as a user with a local account."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient, data: Data):
-        self._services = door.services
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient, data: Data):
+        self._services = api_node.services
         self._client = client
         self._data = data
         self._sessions: dict[User, str] = {}
@@ -174,13 +174,13 @@ async def test_a_role_gets_the_administrators_status_or_a_refusal(
     tmp_path: Path, target: str
 ) -> None:
     config = config_with_auth(str(tmp_path))
-    async with open_door(tmp_path, config) as (door, _):
-        transport = httpx.ASGITransport(door.app, raise_app_exceptions=False)
+    async with open_api_node(tmp_path, config) as (api_node, _):
+        transport = httpx.ASGITransport(api_node.app, raise_app_exceptions=False)
         async with httpx.AsyncClient(
             transport=transport, base_url="http://127.0.0.1", headers=bearer(ADMIN)
         ) as client:
-            data = Data(door, client, tmp_path, target)
-            api = Api(door, client, data)
+            data = Data(api_node, client, tmp_path, target)
+            api = Api(api_node, client, data)
             for user in (ADMINISTRATOR, OUTSIDER, *USERS):
                 await api.add(user)
             await data.populate()

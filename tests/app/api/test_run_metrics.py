@@ -10,7 +10,7 @@ import pytest
 from app.config.load import load_config
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.cluster import ClaimLeadership
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 JOB = {"schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}, "enabled": True}
 
@@ -22,22 +22,26 @@ async def series(client: httpx.AsyncClient, name: str) -> dict[str, float]:
     return {left: float(right) for left, _, right in pairs}
 
 
-async def run(door: Door, client: httpx.AsyncClient, name: str, *outcomes: AttemptOutcome) -> str:
+async def run(
+    api_node: ApiNode, client: httpx.AsyncClient, name: str, *outcomes: AttemptOutcome
+) -> str:
     """Create a job, run it once for each outcome, and return its ID."""
     created = await client.post("/api/v1/jobs", json=JOB | {"name": name, "retry_policy": NO_RETRY})
     identity: str = created.json()["data"]["id"]
     for outcome in outcomes:
         execution = (await client.post(f"/api/v1/jobs/{identity}/trigger")).json()["data"]["id"]
-        door.begin(execution)
-        door.finish(execution, outcome)
+        api_node.begin(execution)
+        api_node.finish(execution, outcome)
     return identity
 
 
 NO_RETRY = {"max_attempts": 1}
 
 
-async def test_runs_are_counted_by_job_and_status(door: Door, client: httpx.AsyncClient) -> None:
-    job = await run(door, client, "nightly", AttemptOutcome.SUCCESS, AttemptOutcome.FAILED)
+async def test_runs_are_counted_by_job_and_status(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
+    job = await run(api_node, client, "nightly", AttemptOutcome.SUCCESS, AttemptOutcome.FAILED)
     labels = f'job_id="{job}",job_name="nightly"'
     ended = await series(client, "chronos_executions_total")
     assert ended[f'chronos_executions_total{{{labels},status="success"}}'] == 1
@@ -52,18 +56,18 @@ async def test_runs_are_counted_by_job_and_status(door: Door, client: httpx.Asyn
 
 
 async def test_new_leader_reports_earlier_successes(tmp_path: Path) -> None:
-    async with open_door(tmp_path) as (door, client):
-        job = await run(door, client, "nightly", AttemptOutcome.SUCCESS)
-        assert door.history.wait_for(door.store.index, 120)
-        door.run_metrics._runs.clear()  # as in a newly started process
+    async with open_api_node(tmp_path) as (api_node, client):
+        job = await run(api_node, client, "nightly", AttemptOutcome.SUCCESS)
+        assert api_node.history.wait_for(api_node.store.index, 120)
+        api_node.run_metrics._runs.clear()  # as in a newly started process
         samples = await series(client, "chronos_job_last_success_timestamp_seconds")
         assert [job in name for name in samples] == [True]
 
 
 async def test_counter_exists_before_the_first_failure(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    job = await run(door, client, "quiet")
+    job = await run(api_node, client, "quiet")
     labels = f'job_id="{job}",job_name="quiet"'
     ended = await series(client, "chronos_executions_total")
     assert ended[f'chronos_executions_total{{{labels},status="failed"}}'] == 0
@@ -74,8 +78,8 @@ async def test_counter_exists_before_the_first_failure(
 async def test_jobs_beyond_the_label_limit_are_aggregated(tmp_path: Path) -> None:
     prometheus = {"prometheus": {"jobs_max": 2}}
     flags = {"cluster": {"data_dir": str(tmp_path)}, "metrics": prometheus}
-    async with open_door(tmp_path, load_config(None, flags)) as (door, client):
-        ids = [await run(door, client, name, AttemptOutcome.SUCCESS) for name in "abcd"]
+    async with open_api_node(tmp_path, load_config(None, flags)) as (api_node, client):
+        ids = [await run(api_node, client, name, AttemptOutcome.SUCCESS) for name in "abcd"]
         ended = await series(client, "chronos_executions_total")
         assert ended['chronos_executions_total{job_id="",job_name="",status="success"}'] == 2
         assert sum(ended.values()) == 4
@@ -87,17 +91,19 @@ async def test_jobs_beyond_the_label_limit_are_aggregated(tmp_path: Path) -> Non
 
 
 async def test_runs_decided_by_another_leader_are_not_counted(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    own_epoch = door.replica.view.epoch
+    own_epoch = api_node.replica.view.epoch
     monkeypatch.setattr(
-        door.run_metrics, "_epoch", lambda: own_epoch * (door.replica.view.epoch == own_epoch)
+        api_node.run_metrics,
+        "_epoch",
+        lambda: own_epoch * (api_node.replica.view.epoch == own_epoch),
     )
-    job = await run(door, client, "a", AttemptOutcome.SUCCESS)
-    door.store.apply(ClaimLeadership(node="chronos-2", nonce="m"))
+    job = await run(api_node, client, "a", AttemptOutcome.SUCCESS)
+    api_node.store.apply(ClaimLeadership(node="chronos-2", nonce="m"))
     execution = (await client.post(f"/api/v1/jobs/{job}/trigger")).json()["data"]["id"]
-    door.begin(execution)
-    door.finish(execution)
+    api_node.begin(execution)
+    api_node.finish(execution)
     ended = await series(client, "chronos_executions_total")
     assert sum(ended.values()) == 1
     assert await series(client, "chronos_job_") == {}, "the leader shows what holds now"

@@ -27,8 +27,8 @@ from engine.state.released.stored_jobs import mark_stored_rules
 from tests.engine.state.test_caps import CASES as STATE_CASES
 from tests.features.triggers.test_api import start_due_batches
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.api_node import scratch_api_node
 from tests.kit.cluster import wait_for
-from tests.kit.door import scratch_door
 
 TAGS = {"team": "data"}
 CHANNEL = "http://127.0.0.1:9/pager"
@@ -38,8 +38,8 @@ JOB = {"schedule": "@yearly", "concurrency": "allow", "webhook": {"url": "http:/
 class Teams:
     """The namespaces `a` and `b` each have an operator, and a job called `backup`."""
 
-    def __init__(self, door, client):
-        self.door, self.client, self.view = door, client, door.store.view
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.view = api_node, client, api_node.store.view
         self.keys = {"root": bearer(ADMIN)}
 
     async def call(self, by, path, body=None, method="POST"):
@@ -66,8 +66,8 @@ class Teams:
 
 @pytest.fixture
 async def teams(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        teams = Teams(door, client)
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        teams = Teams(api_node, client)
         for name in ("a", "b", "ab"):
             teams.keys[name] = await issue_key(client, name, ["operator"], *name)
         for team in "ab":
@@ -209,7 +209,7 @@ async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams, 
 
 async def test_an_explicit_scope_is_stored_or_refused_and_an_omitted_one_is_kept(teams):
     async def roll_back(path):
-        assert teams.door.history.wait_for(teams.door.store.index, 60)
+        assert teams.api_node.history.wait_for(teams.api_node.store.index, 60)
         await teams.ok("root", path)
 
     path = "rules/b/r"
@@ -277,7 +277,7 @@ async def test_a_full_backlog_refuses_only_the_events_of_its_namespace(teams, se
     assert "b/orders" in own.text
     assert "other namespaces accepted" in both.text
     assert teams.waiting() == [*"aabbb"]
-    start_due_batches(teams.door)
+    start_due_batches(teams.api_node)
     assert (await send("ab", "6")).status_code == 202
     assert teams.waiting() == ["b"]
 
@@ -287,25 +287,27 @@ async def test_job_chains_wait_only_in_a_full_namespace_and_survive_a_new_leader
 ):
     monkeypatch.setattr(internal_events, "EDIT_LOOKBACK_US", 1)
     set_limit("WAITING_EVENT_RUNS", 1)
-    door, types = teams.door, ["chronos.job.succeeded"]
+    api_node, types = teams.api_node, ["chronos.job.succeeded"]
     for team in "ab":
         trigger = {"name": "next", "namespace": team, "job": "backup", "event_types": types}
         await teams.ok(team, "triggers", trigger)
 
     def new_leader():
-        return InternalEventReader("n", door.store, door.history, door.gate.writer(EventWrites))
+        return InternalEventReader(
+            "n", api_node.store, api_node.history, api_node.gate.writer(EventWrites)
+        )
 
     reader = new_leader()
     for team in "bba":
         await teams.ok(team, f"jobs/{team}/backup/trigger")
         (run,) = teams.view.open_executions()
-        door.begin(run.id)
-        door.finish(run.id)
-        assert door.history.wait_for(door.store.index, 60)
+        api_node.begin(run.id)
+        api_node.finish(run.id)
+        assert api_node.history.wait_for(api_node.store.index, 60)
         await reader.forward_events()
     await reader.catch_up("b")
     assert teams.waiting() == ["a", "b"]
-    start_due_batches(door)
+    start_due_batches(api_node)
     await teams.ok("b", "triggers/b/next", {"description": "edited"}, "PATCH")
     await teams.ok("b", "triggers", trigger | {"name": "later"})  # gets no earlier event
     set_limit("WAITING_EVENT_RUNS", 10)
@@ -316,7 +318,7 @@ async def test_job_chains_wait_only_in_a_full_namespace_and_survive_a_new_leader
 
 
 async def test_a_slow_filter_delays_only_its_own_teams_job_chains(teams, monkeypatch):
-    door, released, match = teams.door, threading.Event(), trigger_writes.match_trigger
+    api_node, released, match = teams.api_node, threading.Event(), trigger_writes.match_trigger
 
     def match_slowly_in_b(listener, *arguments):
         if listener.resource.namespace == "b":
@@ -331,7 +333,9 @@ async def test_a_slow_filter_delays_only_its_own_teams_job_chains(teams, monkeyp
     monkeypatch.setattr(trigger_writes, "match_trigger", match_slowly_in_b)
     monkeypatch.setattr(internal_events, "POLL_INTERVAL_S", 0.01)
     monkeypatch.setattr(internal_events, "OFFER_TIMEOUT_S", 0.05)
-    reader = InternalEventReader("n", door.store, door.history, door.gate.writer(EventWrites))
+    reader = InternalEventReader(
+        "n", api_node.store, api_node.history, api_node.gate.writer(EventWrites)
+    )
     task = spawn("internal events", reader.run)
     try:
         for team in "ba":
@@ -339,8 +343,8 @@ async def test_a_slow_filter_delays_only_its_own_teams_job_chains(teams, monkeyp
             await teams.ok(team, "triggers", trigger | {"namespace": team})
             await teams.ok(team, f"jobs/{team}/backup/trigger")
             (run,) = teams.view.open_executions()
-            door.begin(run.id)
-            door.finish(run.id)
+            api_node.begin(run.id)
+            api_node.finish(run.id)
         await wait_until_waiting(["a"])
         released.set()
         await wait_until_waiting(["a", "b"])
@@ -381,7 +385,7 @@ def occupied_by_b(workers):
 
 
 async def exceed_streamed_exports(teams, monkeypatch, set_limit):
-    workers = teams.door.services.sandbox._stream_workers
+    workers = teams.api_node.services.sandbox._stream_workers
     monkeypatch.setattr(workers, "queue_seconds_max", -60)
     with occupied_by_b(workers):
         return await teams.select("b", "text/csv"), await teams.select("a", "text/csv")
@@ -390,7 +394,7 @@ async def exceed_streamed_exports(teams, monkeypatch, set_limit):
 async def exceed_waiting_queries(teams, monkeypatch, set_limit):
     set_limit("WAITING_QUERIES", 1)
     anyio.to_thread.current_default_thread_limiter().total_tokens = 1
-    workers = teams.door.services.sandbox._query_workers
+    workers = teams.api_node.services.sandbox._query_workers
     with occupied_by_b(workers):
         waiting = asyncio.gather(teams.select("b"), teams.select("a"))
         await asyncio.to_thread(wait_for, lambda: len(BUDGET._waiting) == 2)

@@ -18,8 +18,8 @@ from engine.state.messages.jobs import CreateJobs, NewJob
 from tests.features.triggers.test_api import post_ok, send, start_due_batches
 from tests.features.workers.test_api import W1, claim
 from tests.features.workflows.test_api import FakeLeader
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.commands import ALL, WatchedLog, run
-from tests.kit.door import Door, open_door
 from tests.kit.sent_values import SECRET, resolve
 
 REFERENCE = "${secret:tok}"
@@ -39,32 +39,34 @@ def job(protocol: str, **options: Any) -> dict[str, Any]:
     return {"name": "a", "schedule": "@yearly", "dispatch": {"type": protocol, protocol: options}}
 
 
-def sent_by_last_run(door: Door) -> Any:
-    execution = [*door.store.view.open_executions()][-1]
-    sender = door.store.view.sent_by(execution)
+def sent_by_last_run(api_node: ApiNode) -> Any:
+    execution = [*api_node.store.view.open_executions()][-1]
+    sender = api_node.store.view.sent_by(execution)
     assert sender is not None
     return resolve(sender, execution)
 
 
-def assert_text_is_literal(door: Door) -> None:
-    sent = sent_by_last_run(door).job.spec.webhook
+def assert_text_is_literal(api_node: ApiNode) -> None:
+    sent = sent_by_last_run(api_node).job.spec.webhook
     assert json.loads(sent.body) == {"text": REFERENCE}
     assert sent.headers == {"Authorization": f"Bearer {SECRET}"}
 
 
-def add_old_node(door: Door) -> None:
+def add_old_node(api_node: ApiNode) -> None:
     old = RegisterNode(node="n2", raft_address="n2:1", http_address="", version="0.1.0", level=3)
-    door.store.apply(old)
+    api_node.store.apply(old)
 
 
-async def start_by_event(door: Door, client: httpx.AsyncClient, *, is_mixed: bool = False) -> str:
+async def start_by_event(
+    api_node: ApiNode, client: httpx.AsyncClient, *, is_mixed: bool = False
+) -> str:
     await post_ok(client, "secrets", TOKEN)
     await post_ok(client, "jobs", job("http", **webhook("event.data.t")))
     await post_ok(client, "triggers", {"name": "t", "job": "a", "event_types": ["x"]})
     (event,) = await send(client, {"type": "x", "source": "/s", "data": {"t": REFERENCE}})
     if is_mixed:
-        add_old_node(door)
-    start_due_batches(door)
+        add_old_node(api_node)
+    start_due_batches(api_node)
     return str(event["results"][0]["execution_id"])
 
 
@@ -78,32 +80,34 @@ async def start_workflow(client: httpx.AsyncClient) -> str:
     )
 
 
-async def test_an_event_cannot_name_a_secret(door: Door, client: httpx.AsyncClient) -> None:
-    await start_by_event(door, client)
-    assert_text_is_literal(door)
+async def test_an_event_cannot_name_a_secret(api_node: ApiNode, client: httpx.AsyncClient) -> None:
+    await start_by_event(api_node, client)
+    assert_text_is_literal(api_node)
 
 
-async def test_a_step_input_cannot_name_a_secret(door: Door, client: httpx.AsyncClient) -> None:
-    leader = FakeLeader(door)
+async def test_a_step_input_cannot_name_a_secret(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
+    leader = FakeLeader(api_node)
     await start_workflow(client)
     leader.advance()
-    assert_text_is_literal(door)
+    assert_text_is_literal(api_node)
 
 
 async def test_a_run_fails_rather_than_reach_an_old_node(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    execution_id = await start_by_event(door, client, is_mixed=True)
-    assert door.store.view.execution(execution_id) is None
+    execution_id = await start_by_event(api_node, client, is_mixed=True)
+    assert api_node.store.view.execution(execution_id) is None
     assert "upgrade all nodes" in (await client.get(f"/api/v1/executions/{execution_id}")).text
 
 
 async def test_steps_and_manual_runs_fail_rather_than_reach_an_old_node(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    leader = FakeLeader(door)
+    leader = FakeLeader(api_node)
     execution_id = await start_workflow(client)
-    add_old_node(door)
+    add_old_node(api_node)
     leader.finish()
     assert not leader.called
     assert "upgrade all nodes" in (await client.get(f"/api/v1/executions/{execution_id}")).text
@@ -114,7 +118,7 @@ async def test_steps_and_manual_runs_fail_rather_than_reach_an_old_node(
 
 @pytest.mark.parametrize("version", ["0.1.0", "0.1.2"])
 async def test_worker_gets_the_literal_value_or_no_order_if_outdated(
-    door: Door, client: httpx.AsyncClient, version: str
+    api_node: ApiNode, client: httpx.AsyncClient, version: str
 ) -> None:
     await post_ok(client, "secrets", TOKEN | {"value": "canary-1"})
     env = {"OWN": REFERENCE, "TEXT": "${{ inputs.t }}"}
@@ -124,7 +128,7 @@ async def test_worker_gets_the_literal_value_or_no_order_if_outdated(
     execution_id = (await post_ok(client, "jobs/default/a/trigger", {"inputs": {"t": REFERENCE}}))[
         "id"
     ]
-    door.begin(execution_id)
+    api_node.begin(execution_id)
     await client.put(W1, json={"session": "s", "labels": {"host": "db1"}, "version": version})
     orders = (await claim(client))["orders"]
     if version == "0.1.0":
@@ -144,8 +148,8 @@ async def test_eventbridge_input_is_delivered_unchanged(tmp_path: Path) -> None:
     target_with_group = target | {"SqsParameters": {"MessageGroupId": REFERENCE}}
     targets = {"a": target_with_group, "b": target | {"DeadLetterConfig": {"Arn": queue}}}
     schedule = {"ScheduleExpression": "rate(1 day)", "FlexibleTimeWindow": {"Mode": "OFF"}}
-    async with open_door(tmp_path, config) as (door, client):
-        leader = FakeLeader(door)
+    async with open_api_node(tmp_path, config) as (api_node, client):
+        leader = FakeLeader(api_node)
         await post_ok(client, "secrets", TOKEN)
         await post_ok(client, "connections", {"name": "aws", "url": "http://127.0.0.1:9"})
         for name, written in targets.items():
@@ -155,7 +159,7 @@ async def test_eventbridge_input_is_delivered_unchanged(tmp_path: Path) -> None:
             assert (await client.get(path)).json()["Target"].items() >= written.items()
             await post_ok(client, f"jobs/default/{name}/trigger", {})
             leader.advance()
-            request = sent_by_last_run(door)
+            request = sent_by_last_run(api_node)
             assert (request.options.body, request.secrets) == (text, {})
 
 
@@ -163,13 +167,13 @@ async def test_eventbridge_input_is_delivered_unchanged(tmp_path: Path) -> None:
     "path", [RDS, f"arn:aws:secretsmanager:eu-west-1:123456789012:secret:{RDS}-AbCdEf"]
 )
 async def test_a_secret_that_rds_manages_is_resolved(
-    door: Door, client: httpx.AsyncClient, path: str
+    api_node: ApiNode, client: httpx.AsyncClient, path: str
 ) -> None:
     await post_ok(client, "vaults", VAULT)
     auth = {"type": "bearer", "token": f"${{secret:sm/{path}#password}}"}
     await post_ok(client, "jobs", job("http", url="http://127.0.0.1:9/", auth=auth))
     await post_ok(client, "jobs/default/a/trigger", {})
-    sent = sent_by_last_run(door).job.spec
+    sent = sent_by_last_run(api_node).job.spec
     assert (sent.secrets, sent.webhook.auth.token) == ((f"sm/{path}#password",), SECRET)
 
 
@@ -211,13 +215,15 @@ async def test_scripts_keep_their_own_syntax(client: httpx.AsyncClient) -> None:
 
 
 async def test_stored_job_loads_and_only_changed_text_is_validated(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await post_ok(client, "vaults", VAULT)
     headers = {"X-Key": f"${{secret:sm/{RDS}#password}}"}
     stored = Webhook(url="http://127.0.0.1:9/", headers=headers, body="${secret:a b}")
     spec = JobSpec(name="a", schedule="@daily", webhook=stored)
-    door.store.apply(CreateJobs(jobs=(NewJob(id="job_a", spec=spec, enabled=False, next_us=None),)))
+    api_node.store.apply(
+        CreateJobs(jobs=(NewJob(id="job_a", spec=spec, enabled=False, next_us=None),))
+    )
     assert (await client.get("/api/v1/jobs/default/a")).json()["data"]["webhook"][
         "body"
     ] == stored.body
@@ -232,6 +238,6 @@ async def test_stored_job_loads_and_only_changed_text_is_validated(
         ({"webhook": {"body": "b"}}, 200),
     ):
         assert (await client.patch("/api/v1/jobs/default/a", json=changes)).status_code == status
-    saved = door.store.view.job("job_a")
+    saved = api_node.store.view.job("job_a")
     assert saved is not None
     assert saved.spec.secrets == (f"sm/{RDS}#password",)

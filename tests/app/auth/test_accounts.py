@@ -16,17 +16,17 @@ from app.auth.throttle import FREE_FAILURES, LoginThrottle
 from app.config.load import load_config
 from app.features.access.first_admin import FirstAdministrator
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 ROOT = bearer(ADMIN)
 PASSWORD = "four plain words here"
 OTHER_PASSWORD = "and now four others"
-Pair = tuple[Door, httpx.AsyncClient]
+Pair = tuple[ApiNode, httpx.AsyncClient]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -76,9 +76,9 @@ async def test_session_ends_on_logout_or_password_change(pair: Pair) -> None:
 
 
 async def test_password_is_never_shown_and_survives_edits(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     await account(client)
-    assert "$argon2" not in str(door.store.view.resource("user//ann"))
+    assert "$argon2" not in str(api_node.store.view.resource("user//ann"))
     response = await client.put("/api/v1/users/ann", json={"name": "ann"}, headers=ROOT)
     user = response.json()["data"]
     assert user["has_password"] is True
@@ -149,14 +149,14 @@ def open_without_keys(tmp_path: Path) -> AbstractAsyncContextManager[Pair]:
     }
     config = load_config(None, flags)
     assert config.auth.type == "api_key"
-    return open_door(tmp_path, config)
+    return open_api_node(tmp_path, config)
 
 
-def first_administrator(door: Door, file: Path) -> FirstAdministrator:
+def first_administrator(api_node: ApiNode, file: Path) -> FirstAdministrator:
     return FirstAdministrator(
-        door.services.accounts,
-        door.gate.resources,
-        door.store.view,
+        api_node.services.accounts,
+        api_node.gate.resources,
+        api_node.store.view,
         leads=lambda: True,
         file=file,
         url="http://here",
@@ -164,10 +164,10 @@ def first_administrator(door: Door, file: Path) -> FirstAdministrator:
 
 
 async def test_cluster_without_accounts_creates_an_administrator(tmp_path: Path) -> None:
-    async with open_without_keys(tmp_path) as (door, client):
+    async with open_without_keys(tmp_path) as (api_node, client):
         assert (await client.get("/api/v1/jobs")).status_code == 401
         file = tmp_path / "admin-password"
-        first = first_administrator(door, file)
+        first = first_administrator(api_node, file)
         await first.run()
         assert file.stat().st_mode & 0o777 == 0o600
         response = await log_in(client, file.read_text().strip(), "admin")
@@ -175,17 +175,17 @@ async def test_cluster_without_accounts_creates_an_administrator(tmp_path: Path)
         params = {"permission": "admin:roles"}
         response = await client.get("/api/v1/auth/can-i", params=params, headers=admin)
         assert response.json()["data"]["allowed"]
-        before = door.store.index
+        before = api_node.store.index
         await first.run()
-        assert door.store.index == before
+        assert api_node.store.index == before
 
 
 async def test_concurrent_first_leaders_write_one_administrator_password(
     tmp_path: Path,
 ) -> None:
     files = [tmp_path / "one", tmp_path / "two"]
-    async with open_without_keys(tmp_path) as (door, client):
-        nodes = [first_administrator(door, file) for file in files]
+    async with open_without_keys(tmp_path) as (api_node, client):
+        nodes = [first_administrator(api_node, file) for file in files]
         await asyncio.gather(*(node.run() for node in nodes))
         (file,) = (file for file in files if file.exists())
         assert (await log_in(client, file.read_text().strip(), "admin")).status_code == 200

@@ -23,7 +23,7 @@ from engine.core.clock import SystemClock
 from engine.guard.need import Need
 from engine.state.messages.cluster import RegisterNode
 from tests.kit.access import ADMIN, bearer, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.provider import Signer
 
 KEYCLOAK = {"sub": "k1", "typ": "Bearer", "azp": "deploy"}
@@ -55,7 +55,7 @@ OVERAGES = [{"_claim_names": {"groups": "src1"}}, {"hasgroups": True}]
 
 @dataclass
 class Api:
-    door: Door
+    api_node: ApiNode
     client: httpx.AsyncClient
     signer: Signer
 
@@ -83,7 +83,9 @@ class Api:
         return response.json()["data"]
 
     def is_operator_now(self, name: str) -> bool:
-        return self.door.services.callers.directory.current_access(name).permits(Need("job:delete"))
+        return self.api_node.services.callers.directory.current_access(name).permits(
+            Need("job:delete")
+        )
 
 
 def settings(data_dir: Path, signer: Signer) -> Config:
@@ -102,8 +104,11 @@ def signer() -> Iterator[Signer]:
 
 @pytest.fixture
 async def api(tmp_path: Path, signer: Signer) -> AsyncIterator[Api]:
-    async with open_door(tmp_path, settings(tmp_path, signer), SystemClock()) as (door, client):
-        yield Api(door, client, signer)
+    async with open_api_node(tmp_path, settings(tmp_path, signer), SystemClock()) as (
+        api_node,
+        client,
+    ):
+        yield Api(api_node, client, signer)
 
 
 async def test_service_tokens_are_clients_and_user_tokens_are_not(api: Api) -> None:
@@ -146,10 +151,13 @@ async def test_a_client_approves_under_its_former_name_but_not_as_a_person(
     await api.account(ANN)
     step = {"type": "approval", "config": {"approvers": [approver]}}
     await api.admin("POST", "workflows", name="ship", nodes={"sign": step})
-    caller = await api.door.services.callers.by_token(api.signer.token(**claims))
+    caller = await api.api_node.services.callers.by_token(api.signer.token(**claims))
     with nullcontext() if may_approve else pytest.raises(Refused, match="must be approved"):
         check_approver(
-            api.door.services.view, api.door.services.view.job("default/ship"), "sign", caller
+            api.api_node.services.view,
+            api.api_node.services.view.job("default/ship"),
+            "sign",
+            caller,
         )
 
 
@@ -216,11 +224,11 @@ async def test_the_same_subject_of_another_issuer_is_another_user(api: Api) -> N
     for claims, refusal in ((ANN, "bound"), (bob, "")):
         await api.account(claims)
         moved = client_or_user({"iss": "https://other.test", **claims}, OidcSettings())
-        assert (await api.door.services.callers.bindings.admit(moved)).refusal == refusal
+        assert (await api.api_node.services.callers.bindings.admit(moved)).refusal == refusal
 
 
 async def test_groups_are_written_when_they_change_and_never_by_an_older_token(api: Api) -> None:
-    now, store = int(time.time()), api.door.store
+    now, store = int(time.time()), api.api_node.store
     old = ANN | {"iat": now - 20, "groups": ["ops", "chess", "web"]}
     before = store.index
     await asyncio.gather(*(api.account(old | {"iat": now - 20 - age}) for age in (0, 0, 1)))
@@ -238,7 +246,7 @@ async def test_groups_are_written_when_they_change_and_never_by_an_older_token(a
     await api.account(ANN | {"iat": now - 10, "groups": ["web"]})
     assert store.view.identity("ann").groups == ("web",)
 
-    session = await api.door.services.callers.sessions.begin("bob", ["ops"])
+    session = await api.api_node.services.callers.sessions.begin("bob", ["ops"])
     await api.client.get("/api/v1/auth/whoami", headers=bearer(session))
     assert api.is_operator_now("bob"), "a session from before the upgrade"
 
@@ -246,7 +254,7 @@ async def test_groups_are_written_when_they_change_and_never_by_an_older_token(a
 async def test_bindings_hold_and_users_log_in_while_writes_are_unavailable(
     api: Api, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    store, proposals = api.door.store, []
+    store, proposals = api.api_node.store, []
     await api.account(ANN | {"iat": int(time.time()) - 10})
 
     async def wait_for_leader(command: object, **_: object) -> None:
@@ -263,11 +271,11 @@ async def test_bindings_hold_and_users_log_in_while_writes_are_unavailable(
 
 
 async def test_nothing_is_bound_until_all_nodes_are_upgraded(api: Api) -> None:
-    api.door.store.apply(
+    api.api_node.store.apply(
         RegisterNode(node="old", raft_address="a:1", http_address="b", version="0.1.0", level=3)
     )
     assert await api.account(ANN | {"groups": ["ops"]}) == ("ann", True)
-    assert api.door.store.view.identities() == {}
+    assert api.api_node.store.view.identities() == {}
     user = {"name": "ann", "sso_subject": "id-1"}
     response = await api.client.post("/api/v1/users", json=user, headers=bearer(ADMIN))
     assert "must be upgraded first" in response.text

@@ -27,8 +27,8 @@ from engine.logs.store import LogId
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.runs.report import AttemptReport, LogSummary
 from engine.state.messages.executions import RecordExecutions
+from tests.kit.api_node import ApiNode
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run, server
 
 DATA = Path(__file__).parents[2] / "data"
@@ -128,13 +128,13 @@ def test_output_of_get_can_be_applied(run: Run, tmp_path: Path) -> None:
 
 
 def test_confirmed_read_goes_through_the_leader(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
-    before = served_door.store.index
+    before = served_api_node.store.index
     assert len(json_output(run("--confirmed", "job", "list", "-o", "json"))) == 2
-    assert served_door.store.index == before + 1
-    served_door.store.is_ready = False
+    assert served_api_node.store.index == before + 1
+    served_api_node.store.is_ready = False
     assert run("job", "list").exit_code == 0
     alone = run("--confirmed", "job", "list")
     assert alone.exit_code == 1
@@ -143,21 +143,21 @@ def test_confirmed_read_goes_through_the_leader(
 
 @pytest.mark.main_path
 def test_job_is_enabled_disabled_triggered_and_deleted(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     assert "enabled" in run("job", "enable", "ops/beat").stdout
     assert "disabled" in run("job", "disable", "ops/beat").stdout
     assert run("job", "next", "ops/beat", "--count", "3").stdout.count("\n20") == 3
     execution = json_output(run("job", "trigger", "ops/beat", "-o", "json"))
-    served_door.begin(execution["id"])
-    served_door.finish(execution["id"], AttemptOutcome.SUCCESS)
+    served_api_node.begin(execution["id"])
+    served_api_node.finish(execution["id"], AttemptOutcome.SUCCESS)
     listed = json_output(run("execution", "list", "--job", "ops/beat", "-o", "json"))
     assert [row["id"] for row in listed] in ([execution["id"]], [])
     details = run("execution", "get", execution["id"])
     assert "attempt 1: success" in details.stdout
     assert "runs again" in run("execution", "replay", execution["id"]).stdout
-    (waiting,) = served_door.store.view.open_executions()
+    (waiting,) = served_api_node.store.view.open_executions()
     assert "cancelled" in run("execution", "cancel", waiting.id).stdout
     unfinished = run("job", "trigger", "ops/beat", "--wait", "10ms")
     assert unfinished.exit_code == 1
@@ -167,7 +167,7 @@ def test_job_is_enabled_disabled_triggered_and_deleted(
 
 @pytest.mark.slow
 def test_sql_output_format_follows_the_file_extension(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     for name, read in (("a.parquet", "read_parquet"), ("a.csv", "read_csv")):
         file = tmp_path / name
@@ -189,7 +189,7 @@ def test_batch_forecast_reports_missing_history(run: Run, tmp_path: Path) -> Non
     assert "tag" in run("batch", "--tag", "team").stderr
 
 
-def test_explain_sql_cluster_and_demo_commands_work(run: Run, served_door: Door) -> None:
+def test_explain_sql_cluster_and_demo_commands_work(run: Run, served_api_node: ApiNode) -> None:
     assert "02:25" in run("job", "explain", "25 2 * * 1-5").stdout
     window = ("job", "explain", "@daily", "--window", "1h", "--window-start")
     assert run(*window, "fixed").exit_code == 0
@@ -203,7 +203,7 @@ def test_explain_sql_cluster_and_demo_commands_work(run: Run, served_door: Door)
 
 
 def test_cluster_status_shows_alarms(
-    run: Run, served_door: Door, monkeypatch: pytest.MonkeyPatch
+    run: Run, served_api_node: ApiNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     alarms = alarm_fields([Alarm(AlarmCode.DISK_SLOW, "the disk of chronos-1 is slow")]) | {
         "planning_faults": [{"job_id": "job_1", "error": "ZeroDivisionError: a fault of ours"}],
@@ -219,9 +219,9 @@ def test_cluster_status_shows_alarms(
     ahead = {"node_id": "chronos-2", "clock_offset_us": 90_000_000, "clock_agrees": False}
     tasks = ["backup-writer", "budgets", "history-export", "notifier", "subscription-delivery"]
     ahead["failing_tasks"] = [{"name": name} for name in tasks]
-    status = served_door.status() | alarms
+    status = served_api_node.status() | alarms
     status["nodes"] = [*status["nodes"], ahead | {"version": "0.1.0"}]
-    monkeypatch.setattr(served_door, "status", lambda *_: status)
+    monkeypatch.setattr(served_api_node, "status", lambda *_: status)
     output = run("cluster", "status").stdout
     assert "the disk of chronos-1 is slow" in output
     assert "job cannot be scheduled (other jobs are unaffected): job_1: ZeroDivisionError" in output
@@ -322,7 +322,7 @@ def test_systemd_timers_are_imported_and_exported_as_a_crontab(run: Run, tmp_pat
 
 
 def test_a_command_shows_its_output_and_exit_status(
-    run: Run, served_door: Door, tmp_path: Path, monkeypatch
+    run: Run, served_api_node: ApiNode, tmp_path: Path, monkeypatch
 ) -> None:
     job = """
 name: dump
@@ -333,9 +333,9 @@ retry_policy: {max_attempts: 1}
     assert run("job", "create", "-f", write_jobs_file(tmp_path, job)).exit_code == 0
     assert "default/dump has not run yet" in run("run", "logs", "dump").stderr
     execution = json_output(run("job", "run", "default/dump", "-o", "json"))["id"]
-    served_door.begin(execution)
+    served_api_node.begin(execution)
     assert "no output yet" in run("run", "logs", "default/dump").stderr
-    store, log = served_door.context.dispatch.logs, LogId(execution, 1)
+    store, log = served_api_node.context.dispatch.logs, LogId(execution, 1)
     store.append(log, encode_text(b"dumping\n", 1, Stream.STDOUT) + END)
     assert run("execution", "output", execution).stdout == "dumping\n"
     assert run("run", "logs", "dump").stdout == "dumping\n"
@@ -343,17 +343,17 @@ retry_policy: {max_attempts: 1}
         execution_id=execution,
         attempt=1,
         outcome=AttemptOutcome.FAILED,
-        started_us=served_door.clock.now_us(),
-        finished_us=served_door.clock.now_us(),
+        started_us=served_api_node.clock.now_us(),
+        finished_us=served_api_node.clock.now_us(),
         status_code=3,
         response="no space left\n",
         trace='[["response",10,{"exit_status":3}]]',
         report=AttemptReport(log=LogSummary(size_bytes=8)),
     )
-    served_door.store.apply(RecordExecutions(results=(ended,)))
+    served_api_node.store.apply(RecordExecutions(results=(ended,)))
     followed = run("execution", "output", execution, "--follow")
     assert (followed.stdout, followed.exit_code) == ("dumping\n", 1)
-    assert served_door.history.wait_for(served_door.store.index, 60)
+    assert served_api_node.history.wait_for(served_api_node.store.index, 60)
     output = run("execution", "get", execution).stdout
     assert "failed (exit status 3)" in output
     assert "output:\nno space left\n" in output
@@ -458,10 +458,10 @@ def test_a_connection_closed_without_a_response_suggests_https() -> None:
 
 
 def test_events_are_listed_oldest_first_and_followed_until_interrupted(
-    run: Run, served_door: Door, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    run: Run, served_api_node: ApiNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
-    wait_for(lambda: served_door.live.newest.entry == served_door.store.index)
+    wait_for(lambda: served_api_node.live.newest.entry == served_api_node.store.index)
     listed = json_output(run("events", "--kind", "job_created", "-o", "json"))
     assert [event["job_name"] for event in listed] == ["nightly", "beat"]
     assert "ops/beat" in run("events", "-n", "ops").stdout
@@ -482,15 +482,15 @@ def test_events_are_listed_oldest_first_and_followed_until_interrupted(
 
 
 def test_timeline_and_calendar_are_printed_as_rows(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     run("job", "trigger", "ops/beat")
-    identity = served_door.store.view.open_executions()[0].id
-    served_door.begin(identity)
+    identity = served_api_node.store.view.open_executions()[0].id
+    served_api_node.begin(identity)
     assert "ops/beat  1     0       1     0" in run("timeline").stdout
     run("execution", "cancel", identity)
-    assert served_door.history.wait_for(served_door.store.index, 120)
+    assert served_api_node.history.wait_for(served_api_node.store.index, 120)
     (day,) = json_output(run("calendar", "-o", "json"))["days"]
     assert day["date"] in run("calendar", "--job", "ops/beat").stdout
     assert run("calendar", "--zone", "Mars").exit_code == 1

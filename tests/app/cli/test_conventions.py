@@ -172,19 +172,19 @@ def test_a_timeout_can_be_told_from_a_failure(run, command):
         assert run(*wait, "2h").exit_code == 1
 
 
-def test_a_long_wait_outlasts_an_outage(run, served_door, monkeypatch):
+def test_a_long_wait_outlasts_an_outage(run, served_api_node, monkeypatch):
 
     run("apply", "-f", "-", stdin=JOBS)
-    door, pauses = served_door, []
+    api_node, pauses = served_api_node, []
 
     def pause(seconds):
         """Lose the leader after the first poll, and end the run after the second."""
         pauses.append(seconds)
-        door.store.is_ready = len(pauses) != 1
+        api_node.store.is_ready = len(pauses) != 1
         if len(pauses) == 2:
-            (execution,) = door.store.view.open_executions()
-            door.begin(execution.id)
-            door.finish(execution.id, AttemptOutcome.SUCCESS)
+            (execution,) = api_node.store.view.open_executions()
+            api_node.begin(execution.id)
+            api_node.finish(execution.id, AttemptOutcome.SUCCESS)
 
     monkeypatch.setattr(waiting, "sleep", pause)
     result = run("job", "run", "a", "--wait", "2h", "--linearizable")

@@ -239,13 +239,13 @@ def test_a_job_is_paused_and_resumed_by_name(run):
     assert "try --tail 5" in run("logs", "a", "-n", "5").stderr
 
 
-def test_status_and_logs_show_the_output_of_runs(run, served_door):
+def test_status_and_logs_show_the_output_of_runs(run, served_api_node):
     run("job", "add", "a", "-s", "@yearly", "--url", "http://127.0.0.1:9/")
     for output in ("first", "\n".join(f"line {number}" for number in range(30))):
         identity = run("job", "run", "a").stdout.split()[0]
-        served_door.begin(identity)
-        served_door.finish(identity, response=output)
-    assert served_door.history.wait_for(served_door.store.view.applied_index, 60)
+        served_api_node.begin(identity)
+        served_api_node.finish(identity, response=output)
+    assert served_api_node.history.wait_for(served_api_node.store.view.applied_index, 60)
     status = run("status", "a").stdout
     assert status.endswith("line 28\n  line 29\n")
     assert "line 19" not in status

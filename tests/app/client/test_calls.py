@@ -69,8 +69,8 @@ def test_the_node_handles_the_call(name, node, client):
         arguments["ref"] = "a/missing"  # the other calls need the job
     if name == "send_plugin_module":  # an in-process node runs no compiler
         arguments["data"] = plugin()
-        node.door.plugins.files.store(plugin())
-        compile_into(node.door.plugins.files, plugin())
+        node.api_node.plugins.files.store(plugin())
+        compile_into(node.api_node.plugins.files, plugin())
     with suppress(ApiError):
         result = method(**arguments)
         if inspect.isgenerator(result):

@@ -44,11 +44,11 @@ async def test_node_event_is_forwarded_as_a_change(
     stream = change_frames("kind=node")
     assert (await anext(stream)).startswith(b"retry:")
     next_frame = asyncio.create_task(anext(stream))
-    await asyncio.to_thread(wait_for, lambda: served.door.live.followers, what="it follows")
+    await asyncio.to_thread(wait_for, lambda: served.api_node.live.followers, what="it follows")
     registered = RegisterNode(
         node="chronos-2", raft_address="127.0.0.1:2", http_address="127.0.0.1:1", version="1"
     )
-    served.door.store.apply(registered)
+    served.api_node.store.apply(registered)
     assert await next_frame == b"data: changed\n\n"
     await stream.aclose()
     served.stop()

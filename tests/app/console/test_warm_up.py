@@ -22,7 +22,7 @@ def node(tmp_path_factory):
     with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
         node.finished_run(node.create_job("orders"))
         node.wait_for_history()
-        history = node.door.history
+        history = node.api_node.history
         wait_for(lambda: history.exported_revision == history.progress.revision, what="an export")
         yield node
 

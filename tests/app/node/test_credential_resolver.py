@@ -9,7 +9,7 @@ import pytest
 from app.config.load import load_config
 from app.node.credential_resolver import CredentialResolver
 from engine.dispatch.http.outbound import HttpSettings
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 
 async def test_secrets_are_resolved_from_every_source(
@@ -18,9 +18,14 @@ async def test_secrets_are_resolved_from_every_source(
     monkeypatch.setenv("SLACK", "of-this-machine")
     allowed = load_config(None, {"dispatcher": {"secrets": {"env": ["SLACK"]}}}).dispatcher
     used: list[str] = []
-    async with open_door(tmp_path) as (door, client):
+    async with open_api_node(tmp_path) as (api_node, client):
         opener = CredentialResolver(
-            door.store.view, door.keyring, door.clock, allowed.secrets, HttpSettings(), used.append
+            api_node.store.view,
+            api_node.keyring,
+            api_node.clock,
+            allowed.secrets,
+            HttpSettings(),
+            used.append,
         )
         await client.post("/api/v1/secrets", json={"name": "key", "value": "of-the-cluster"})
         server = {"name": "mq", "url": "https://mq.example", "password": "s3cret"}

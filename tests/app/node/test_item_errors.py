@@ -31,7 +31,7 @@ from tests.features.canaries.test_api import NEW
 from tests.features.notifications.test_planning import HOUR, OPENED, NotifierScenario
 from tests.features.subscriptions.test_deliveries import until
 from tests.features.triggers.test_api import JOB, ORDER, TRIGGER, post_ok, send
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 from tests.kit.event_receiver import EventReceiver
 from tests.kit.item_failures import REASON, Injector
 from tests.kit.jobs import DAY
@@ -47,9 +47,9 @@ def injector(monkeypatch):
 
 @pytest.fixture
 async def node(tmp_path):
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_api_node(tmp_path / "node") as (api_node, client):
         await post_ok(client, "jobs", JOB)
-        yield door, client
+        yield api_node, client
 
 
 def test_a_failing_budget_keeps_its_incident_and_others_still_alert(injector):
@@ -103,11 +103,11 @@ async def test_failing_trigger_does_not_block_an_event_for_others(node, injector
 
 
 async def test_an_oversized_internal_event_does_not_block_its_batch(node):
-    door, client = node
+    api_node, client = node
     await post_ok(client, "triggers", TRIGGER)
     unfit = []
     huge = ORDER | {"id": "huge", "data": "x" * limits.EVENT_SIZE.maximum}
-    bad, (good,) = await door.gate.writer(EventWrites).take(
+    bad, (good,) = await api_node.gate.writer(EventWrites).take(
         [huge, ORDER], actor="", on_unfit=lambda event, _: unfit.append(event["id"])
     )
     assert (bad, unfit) == ([], ["huge"])
@@ -115,24 +115,24 @@ async def test_an_oversized_internal_event_does_not_block_its_batch(node):
 
 
 async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, injector):
-    door, client = node
+    api_node, client = node
     await post_ok(client, "triggers", TRIGGER)
     injector.fail(variables, "evaluate_request", lambda _, known: known["event"]["id"] == "bad")
     sent = await send(client, [ORDER | {"id": name} for name in NAMES])
     bad, good = (event["results"][0]["execution_id"] for event in sent)
-    view = door.store.view
-    async with running(event_runs.EventRuns("n1", door.store, lambda: view.epoch).run()):
+    view = api_node.store.view
+    async with running(event_runs.EventRuns("n1", api_node.store, lambda: view.epoch).run()):
         await until(lambda: not view.event_batches())
-    door.prepare()
+    api_node.prepare()
     assert view.execution(good) is not None
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     run = (await client.get(f"/api/v1/executions/{bad}")).json()["data"]
     assert run["status"] == Status.FAILED
     assert REASON in (run["error"] or run["reason"])
 
 
 async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_path):
-    door, client = node
+    api_node, client = node
     for name in NAMES:
         await post_ok(
             client, "triggers", {"name": name, "job": "invoice", "files": f"{tmp_path}/*.a"}
@@ -142,30 +142,30 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
     watcher = FileWatcher(
         "n1",
         WatchedFolders([tmp_path]),
-        door.store.view,
-        door.gate.writer(EventWrites),
+        api_node.store.view,
+        api_node.gate.writer(EventWrites),
         checkpoints=tmp_path / "seen",
     )
     for _ in range(2):
         await watcher.report_new_files()
-    assert len(door.store.view.event_batches()) == 1
+    assert len(api_node.store.view.event_batches()) == 1
     assert set(injector.reported) == {("trigger", "default/bad")}
 
 
 async def test_a_failing_autoscaler_does_not_stop_others(node, injector):
-    door, client = node
-    injector.fail(door.context.get(decider), "decide", lambda scaler, _: scaler.name == "bad")
+    api_node, client = node
+    injector.fail(api_node.context.get(decider), "decide", lambda scaler, _: scaler.name == "bad")
     with closing(EventReceiver()) as program:
         for name in NAMES:
             await post_ok(client, "scalers", {"name": name, "min_workers": 2, "url": program.url})
-        applier = make_applier(door)
+        applier = make_applier(api_node)
         async with running(applier.run()):
             await wait_for_status(applier, "scaler/default/good", workers=2)
     assert applier.applied["scaler/default/bad"]["fault"] == REASON
 
 
 async def test_a_failing_canary_does_not_stop_others(node, injector):
-    door, client = node
+    api_node, client = node
     ids = []
     for name in NAMES:
         ids.append(
@@ -179,7 +179,7 @@ async def test_a_failing_canary_does_not_stop_others(node, injector):
         lambda _, __, job, ___: judged.append(job) or job == ids[0],
     )
     await controller.CanaryController(
-        "n1", door.store, door.history, door.clock
+        "n1", api_node.store, api_node.history, api_node.clock
     ).evaluate_canaries()
     assert judged == ids
     assert injector.reported == [("canary", ids[0])]
@@ -188,20 +188,20 @@ async def test_a_failing_canary_does_not_stop_others(node, injector):
 async def test_a_failing_repository_records_its_error_and_others_are_synced(
     node, injector, tmp_path
 ):
-    door, _ = node
+    api_node, _ = node
     drafts = (Draft(kind="repository", namespace="", name=name, body={}) for name in NAMES)
-    door.store.apply(ApplyResources(save=tuple(drafts)))
-    view = door.store.view
+    api_node.store.apply(ApplyResources(save=tuple(drafts)))
+    view = api_node.store.view
     injector.fail(GitOpsController, "sync", lambda *_: True)
     syncer = GitOpsController(
         "n1",
-        door.store,
-        door.gate,
+        api_node.store,
+        api_node.gate,
         epoch=lambda: view.epoch,
-        clock=door.clock,
-        egress=door.opener.egress,
+        clock=api_node.clock,
+        egress=api_node.opener.egress,
         folder=tmp_path,
-        contents=door.context.dispatch.contents,
+        contents=api_node.context.dispatch.contents,
     )
     async with running(syncer.run()):
         await until(lambda: all(view.sync_state(name).fault == "injected" for name in NAMES))

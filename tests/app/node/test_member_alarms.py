@@ -9,10 +9,10 @@ from engine.core.clock import MINUTE_US
 from engine.raft.pysync.status import PeerStatus
 
 
-def alarms_about(door, **state):
+def alarms_about(api_node, **state):
     peer = PeerStatus(address="n2:7000", name="n2", match_index=0, clock_offset_us=0, **state)
     raft = SimpleNamespace(peers=[peer], is_voter=True)
-    return list(member_alarms(raft, door.store.view, "n1", silent=()))
+    return list(member_alarms(raft, api_node.store.view, "n1", silent=()))
 
 
 @pytest.mark.parametrize(
@@ -23,9 +23,11 @@ def alarms_about(door, **state):
         (True, False, "node_joining", 10, "it is still a learner"),
     ],
 )
-async def test_an_alarm_is_raised_after_its_delay(door, connected, is_voter, code, minutes, effect):
+async def test_an_alarm_is_raised_after_its_delay(
+    api_node, connected, is_voter, code, minutes, effect
+):
     delayed = DelayedAlarms(MINUTE_US)
-    alarms = alarms_about(door, connected=connected, is_voter=is_voter)
+    alarms = alarms_about(api_node, connected=connected, is_voter=is_voter)
     for now_us in (0, minutes * MINUTE_US - 1):
         delayed.update(alarms, now_us)
         assert not delayed.raised
@@ -35,8 +37,8 @@ async def test_an_alarm_is_raised_after_its_delay(door, connected, is_voter, cod
     assert effect in alarm.message
 
 
-async def test_the_delay_starts_again_after_a_member_has_returned(door):
+async def test_the_delay_starts_again_after_a_member_has_returned(api_node):
     delayed = DelayedAlarms(MINUTE_US)
     for minute, connected in enumerate((False, True, False)):
-        delayed.update(alarms_about(door, connected=connected), minute * MINUTE_US)
+        delayed.update(alarms_about(api_node, connected=connected), minute * MINUTE_US)
         assert not delayed.raised

@@ -42,7 +42,9 @@ def filled(node: PageNode, tmp_path_factory: pytest.TempPathFactory) -> list[Any
 
     async def populate() -> Any:
         async with httpx.AsyncClient(base_url=node.url, trust_env=False, timeout=60) as client:
-            data = Data(node.door, client, tmp_path_factory.mktemp("files"), "http://127.0.0.1:9")
+            data = Data(
+                node.api_node, client, tmp_path_factory.mktemp("files"), "http://127.0.0.1:9"
+            )
             await data.fill(["$calendar", "$backfill", "$comment", "$redrive", "$worker"])
             pages = await data.fill(ALL)
             await data.populate()

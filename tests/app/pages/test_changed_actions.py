@@ -57,9 +57,9 @@ def test_a_later_capture_is_not_converted(node: PageNode, kind: str) -> None:
         at.button_group[-1].set_value("Trigger").run()
         field(at, "Secret of the sender").set_value("a-long-enough-token-for-a-test").run()
     httpx.post(url, json={"request": "later"})
-    index = node.door.store.index
+    index = node.api_node.store.index
     assert_dropped(press(at, f"Create {kind}"))
-    assert node.door.store.index == index
+    assert node.api_node.store.index == index
 
 
 def test_the_chosen_job_is_captured(node: PageNode) -> None:
@@ -78,9 +78,9 @@ def test_the_password_of_an_edited_user_is_not_reset(
     create(node.pages, "users")
     at = node.pages.open("access.people", id="x")
     node.client.users.patch("x", {"roles": ["admin"]})
-    index = node.door.store.index
+    index = node.api_node.store.index
     assert_dropped(press(at, "Reset password"))
-    assert node.door.store.index == index
+    assert node.api_node.store.index == index
 
 
 def test_a_resource_with_a_new_owner_is_not_transferred(
@@ -131,7 +131,7 @@ def test_another_users_decision_on_an_anomaly_is_not_overwritten(
 ) -> None:
     findings, job = node.client.findings, node.create_job(label.lower().replace(" ", "-"))
     finding = make_finding(id=f"fin_{job['name']}", job_id=job["id"])
-    node.door.store.apply(RecordFindings(findings=(finding,)))
+    node.api_node.store.apply(RecordFindings(findings=(finding,)))
     if has_feedback := label == "Undo feedback":
         findings.give_feedback(finding.id, {"feedback": "expected"})
     at = node.pages.open_part(
@@ -186,9 +186,9 @@ def test_a_job_that_was_edited_is_not_run_from_the_list(node: PageNode) -> None:
     job = node.create_job("edited")["id"]
     at = table_of(node.pages.open("jobs.jobs"), "jobs").act("Run now", job)
     node.client.jobs.patch(job, EDIT)
-    index = node.door.store.index
+    index = node.api_node.store.index
     assert_dropped(press(at, "Run now · 1 job"))
-    assert node.door.store.index == index
+    assert node.api_node.store.index == index
 
 
 def test_the_bulk_change_that_was_shown_is_undone(node: PageNode) -> None:
@@ -242,7 +242,7 @@ def test_an_edited_workflow_is_not_overwritten(node: PageNode, label: str) -> No
     workflows, name = node.client.workflows, label.lower().replace(" ", "-")
     document = {"name": name, "nodes": {"load": {"type": "http", "config": {"url": URL}}}}
     workflow = workflows.create(document)["id"]
-    leader = FakeLeader(node.door)
+    leader = FakeLeader(node.api_node)
     leader.broken.add(f"{name}.load")
     run = workflows.trigger(workflow)["id"]
     leader.finish()
@@ -276,9 +276,9 @@ def test_undelivered_events_of_the_next_subscription_are_not_resent(
     monkeypatch.setattr("pages.subscriptions.subscriptions._table", lambda *_: None)
     at = node.pages.open("subscriptions.subscriptions")
     subscriptions.delete("a")
-    index = node.door.store.index
+    index = node.api_node.store.index
     assert_dropped(press(at, "Resend undelivered events"))
-    assert node.door.store.index == index
+    assert node.api_node.store.index == index
 
 
 def test_stop_ends_its_experiment_and_stop_all_also_a_later_one(
@@ -305,9 +305,9 @@ def test_stop_ends_its_experiment_and_stop_all_also_a_later_one(
 
 
 def test_a_version_that_was_not_shown_is_not_kept(node: PageNode) -> None:
-    view = node.door.store.view
+    view = node.api_node.store.view
     conflict = record_conflict(
-        node.door, body_of(view.job("default/load")) | {"schedule": "@daily"}
+        node.api_node, body_of(view.job("default/load")) | {"schedule": "@daily"}
     )
     at = node.pages.open("regions.conflicts", conflict=conflict)
     node.client.jobs.patch("default/load", {"schedule": "@weekly"})
@@ -385,9 +385,9 @@ def test_a_recommendation_is_not_toggled_back(
     }
     at = node.pages.open_part("advice.cards", "_buttons", row, "card")
     row["dismissed"] = not is_dismissed
-    index = node.door.store.index
+    index = node.api_node.store.index
     assert not press(at, label).error
-    assert node.door.store.index == index
+    assert node.api_node.store.index == index
 
 
 def test_undoing_a_recommendation_does_not_discard_a_later_edit(node: PageNode) -> None:

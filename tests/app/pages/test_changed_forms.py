@@ -73,7 +73,7 @@ def referenced_resources(module_node: ServedNode) -> None:
 @pytest.fixture(autouse=True)
 def backup_folder(module_node: ServedNode, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setitem(
-        vars(module_node.door.context.config.cluster), "backup_folders", (tmp_path,)
+        vars(module_node.api_node.context.config.cluster), "backup_folders", (tmp_path,)
     )
 
 
@@ -176,7 +176,7 @@ def test_a_user_who_was_created_meanwhile_gets_no_role(module_pages: Pages) -> N
 def test_a_plugin_is_not_replaced_or_switched_back(
     module_pages: Pages, module_node: ServedNode
 ) -> None:
-    plugins, files = module_pages.client.plugins, module_node.door.plugins.files
+    plugins, files = module_pages.client.plugins, module_node.api_node.plugins.files
     mine, other = (constant_plugin(output, "request") for output in ("{}", "{ }"))
     for module in (mine, other):
         files.store(module)

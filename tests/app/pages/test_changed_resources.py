@@ -183,9 +183,9 @@ def test_a_click_does_not_pass_to_the_next_row(
     for since in at.text_input:
         since.set_value("1h ago").run()
     module_pages.client.request("DELETE", created[0])
-    index = module_node.door.store.index
+    index = module_node.api_node.store.index
     assert [toast.value for toast in press(at, button).toast] == [DROPPED]
-    assert module_node.door.store.index == index
+    assert module_node.api_node.store.index == index
 
 
 def test_the_deletions_of_a_newer_commit_are_not_approved(
@@ -271,4 +271,6 @@ def test_another_endpoint_is_not_switched(
     at = module_pages.open("targets.targets")
     usage["targets"] = [usage["targets"][0] | {"target": "127.0.0.1:10"}]
     press(at, button)
-    assert [circuit.target for circuit in module_node.door.store.view.circuits()] == ["127.0.0.1:9"]
+    assert [circuit.target for circuit in module_node.api_node.store.view.circuits()] == [
+        "127.0.0.1:9"
+    ]

@@ -45,7 +45,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
                 runs.append({"job_id": job["id"], "status": status, **times})
         node.client.import_history({"label": "old", "executions": runs})
         node.wait_for_history()
-        node.door.export()
+        node.api_node.export()
         yield node
 
 

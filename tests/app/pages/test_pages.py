@@ -47,20 +47,20 @@ EVIDENCE = "usual is 0.5 to 2 s"
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
     with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
-        door = node.door
+        api_node = node.api_node
         node.client.demo.load(history="40d")
         job = node.client.jobs.patch(JOB, {"timezone": ZONE})["id"]
-        at_us = door.clock.now_us() - 5 * DAY_US
+        at_us = api_node.clock.now_us() - 5 * DAY_US
         finding = make_finding(job_id=job, first_us=at_us, last_us=at_us)
-        door.store.apply(RecordFindings(findings=(finding,)))
-        door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
+        api_node.store.apply(RecordFindings(findings=(finding,)))
+        api_node.history.set_jobs_source(CurrentJobs(api_node.store.view, api_node.clock))
         node.wait_for_history()
-        door.export()
+        api_node.export()
         request = TrainingRequest(
-            now_us=door.clock.now_us(), jobs=[job], zones={job: ZONE}, only=[]
+            now_us=api_node.clock.now_us(), jobs=[job], zones={job: ZONE}, only=[]
         )
-        cards = train(door.history.data_dir / "export", request)
-        door.store.apply(RecordModels(models=tuple(cards)))
+        cards = train(api_node.history.data_dir / "export", request)
+        api_node.store.apply(RecordModels(models=tuple(cards)))
         yield node
 
 
@@ -173,7 +173,7 @@ def test_a_selected_anomaly_is_acknowledged_and_not_one_that_came_later(node: Pa
     listed = node.client.findings.list().first()["findings"]
     dialog = node.pages.open_part("anomalies.responses", "change_several", listed)
     later = make_finding(id="fin_later", job_id=node.create_job("later")["id"])
-    node.door.store.apply(RecordFindings(findings=(later,)))
+    node.api_node.store.apply(RecordFindings(findings=(later,)))
     press(dialog.checkbox("several_fin_1").check().run(), "Acknowledge 1 anomaly")
     states = [node.client.findings.read(name)["state"] for name in ("fin_1", later.id)]
     assert states == ["acknowledged", "open"]
@@ -224,7 +224,7 @@ def test_job_with_too_few_runs_shows_a_notice(node: PageNode) -> None:
 
 
 def test_a_linked_risk_and_a_linked_model_are_shown(node: PageNode) -> None:
-    store, other = node.door.store, node.client.jobs.read("demo/cache-warm")["id"]
+    store, other = node.api_node.store, node.client.jobs.read("demo/cache-warm")["id"]
     trained = next(iter(node.client.list_risks()))
     card = store.view.model(trained["outcome"], trained["job_id"])
     store.apply(RecordModels(models=(replace(card, id="mdl_other", job_id=other),)))
@@ -305,7 +305,7 @@ def test_report_filters_come_from_the_url(node: PageNode) -> None:
 def write_report(node: PageNode, name: str, zone: str) -> str:
     """Run a new job that writes the weekly report, and return the ID of the run."""
     dispatch = {"type": "report", "report": {"kind": "weekly"}}
-    job, store = node.create_job(name, timezone=zone, dispatch=dispatch), node.door.store
+    job, store = node.create_job(name, timezone=zone, dispatch=dispatch), node.api_node.store
     spec = store.view.job(job["id"]).spec
     asked = parameters_of(spec.report, zone, store.now_us())
     record = ReportRecord(kind="weekly", asked=asked, title="Weekly operations", summary="")

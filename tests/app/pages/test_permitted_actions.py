@@ -53,7 +53,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
     folder = tmp_path_factory.mktemp("node")
     with server(folder, config_with_auth(str(folder))) as served:
         status = PageNode()
-        status.door = served.door
+        status.api_node = served.api_node
         status.set_status()
         yield served
 
@@ -67,7 +67,7 @@ def filled(node: ServedNode, tmp_path_factory: pytest.TempPathFactory) -> list[A
         async with httpx.AsyncClient(
             base_url=node.url, headers=headers, trust_env=False, timeout=60
         ) as client:
-            data = Data(node.door, client, tmp_path_factory.mktemp("files"), node.url)
+            data = Data(node.api_node, client, tmp_path_factory.mktemp("files"), node.url)
             await data.fill(["$calendar", "$backfill", "$comment", "$redrive", "$worker"])
             pages = await data.fill(ALL)
             await data.populate()

@@ -13,8 +13,8 @@ from app.request_guard import peers
 from app.request_guard.middleware import RequestGuard
 from engine.core.errors import InvalidDocument
 from engine.state.messages.cluster import NodeRegistered
+from tests.kit.api_node import open_api_node
 from tests.kit.cluster import free_ports
-from tests.kit.door import open_door
 from tests.kit.served import ServedNode
 
 JOBS = "/api/v1/jobs"
@@ -40,10 +40,10 @@ FOREIGN_ORIGINS = [
 @asynccontextmanager
 async def api(folder, cluster=None, **settings):
     config = load_config(None, {"cluster": {"data_dir": str(folder), **(cluster or {})}} | settings)
-    async with open_door(folder, config) as (door, _):
-        transport = httpx.ASGITransport(door.app)
+    async with open_api_node(folder, config) as (api_node, _):
+        transport = httpx.ASGITransport(api_node.app)
         async with httpx.AsyncClient(transport=transport, base_url="http://127.0.0.1") as client:
-            client.door = door
+            client.api_node = api_node
             yield client
 
 
@@ -68,7 +68,7 @@ async def test_foreign_origins_are_refused_on_every_kind_of_route(tmp_path, auth
                 assert response.status_code == 403, (origin, path)
                 message = response.json()["error"]["message"]
                 assert ("server.http.cors_origins" in message) == (origin != "null")
-        assert not client.door.store.view.jobs()
+        assert not client.api_node.store.view.jobs()
 
 
 async def test_own_pages_are_recognized_directly_and_behind_proxies(tmp_path):
@@ -181,7 +181,7 @@ async def test_commands_on_other_cluster_members_restrict_other_users(tmp_path, 
             member = NodeRegistered(
                 node="b", raft_address="127.0.0.1:7001", http_address=address, version="1"
             )
-            client.door.store.view._state.nodes["b"] = member
+            client.api_node.store.view._state.nodes["b"] = member
             call_as(OTHER_UID)
             assert await is_refused(client) == (peer != "runs none")
     finally:

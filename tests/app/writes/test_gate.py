@@ -21,7 +21,7 @@ from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import DeleteJob, EnableJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs
 from engine.state.view.cluster import Roster
-from tests.kit.door import LogStore
+from tests.kit.api_node import LogStore
 
 JOB = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
 

@@ -14,7 +14,7 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.replica import Replica
 from engine.state.entry import Entry, encode
 from engine.state.messages.executions import RecordExecutions
-from tests.kit.door import LogStore
+from tests.kit.api_node import LogStore
 
 
 def result(text: str) -> AttemptResult:

@@ -22,8 +22,8 @@ from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import AttemptBegun, FiresSkipped, TriggerJob
 from engine.state.messages.jobs import CreateJobs, DisableJob, EnableJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs, ResumeJobs
+from tests.kit.api_node import LogStore
 from tests.kit.clocks import EPOCH, SetClock
-from tests.kit.door import LogStore
 from tests.kit.jobs import SECOND, new_job
 
 START = EPOCH

@@ -11,9 +11,9 @@ async def test_a_caller_who_may_only_read_jobs_sees_no_cause(teams):  # noqa: F8
     job = {"name": "load", "schedule": "@daily", "webhook": {"url": URL}, "enabled": True}
     await teams.post("jobs", job | {"retry_policy": {"max_attempts": 1}})
     run = (await teams.post("jobs/load/trigger"))["id"]
-    teams.door.begin(run)
-    teams.door.finish(run, AttemptOutcome.FAILED, "salaries is locked", error="HTTP 500")
-    assert teams.door.history.wait_for(teams.door.store.index, 120)
+    teams.api_node.begin(run)
+    teams.api_node.finish(run, AttemptOutcome.FAILED, "salaries is locked", error="HTTP 500")
+    assert teams.api_node.history.wait_for(teams.api_node.store.index, 120)
     for path in ("overview", "dead-letters", "executions", "search?q=load+failed"):
         assert "salaries" in (await teams.call("GET", path)).text, path
         for caller in ("ci", "dev"):

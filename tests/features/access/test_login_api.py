@@ -14,14 +14,14 @@ from app.config.load import Config, load_config
 from app.features.access.login_api import is_allowed_return_url
 from engine.core.clock import SystemClock
 from tests.kit.access import ADMIN, bearer
-from tests.kit.door import Door, open_door, scratch_door
+from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
 from tests.kit.provider import Signer, login_query, provider, submit_login_form
 
 # The provider's libraries emit warnings in its own threads.
 pytestmark = pytest.mark.filterwarnings("ignore")
 HOME = "http://127.0.0.1:9/answer"
 VERIFIER = "what-only-the-asker-knows-and-nobody-else-does"
-Opened = tuple[Door, httpx.AsyncClient]
+Opened = tuple[ApiNode, httpx.AsyncClient]
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +57,9 @@ def settings(data_dir: Path, people: str, signer: Signer) -> Config:
 
 @pytest.fixture
 async def opened(tmp_path: Path, people: str, signer: Signer) -> AsyncIterator[Opened]:
-    async with scratch_door(tmp_path, settings(tmp_path, people, signer), SystemClock()) as opened:
+    async with scratch_api_node(
+        tmp_path, settings(tmp_path, people, signer), SystemClock()
+    ) as opened:
         yield opened
 
 
@@ -203,10 +205,10 @@ async def test_keys_and_sessions_work_while_the_provider_is_down(
 ) -> None:
     with provider() as people:
         config = settings(tmp_path, people, signer)
-        async with open_door(tmp_path, config) as (_, client):
+        async with open_api_node(tmp_path, config) as (_, client):
             code = redirect_params(await log_in(client, "ann"))["code"]
             session = (await session_of(client, code)).json()["data"]["token"]
-    async with scratch_door(tmp_path, config) as (_, client):
+    async with scratch_api_node(tmp_path, config) as (_, client):
         for token in (ADMIN, session):
             assert (await client.get("/api/v1/jobs", headers=bearer(token))).status_code == 200
         query = login_query(pkce_challenge(VERIFIER), HOME)

@@ -17,7 +17,7 @@ from engine.state.messages.audit import ErasePerson
 from engine.state.messages.events import StartBatches
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 from tests.kit.steps import advance
 
 URL = "http://127.0.0.1:9"
@@ -67,14 +67,14 @@ EVENT = {"id": "1", "source": "/test", "type": "test", "data": {"path": "admin"}
 class Teams:
     """Ann and Bob are operators of both teams. Dev is a developer in `beta`."""
 
-    def __init__(self, door, client):
-        self.door, self.client, self.view = door, client, door.store.view
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.view = api_node, client, api_node.store.view
         self.keys = {"root": bearer(ADMIN)}
         self.monitor = OwnerMonitor(
             "chronos-1",
-            door.store,
-            door.clock,
-            lambda: door.services.owners,
+            api_node.store,
+            api_node.clock,
+            lambda: api_node.services.owners,
             lambda: self.view.epoch,
         )
 
@@ -117,17 +117,17 @@ class Teams:
         return (await self.ok("GET", path)).get("suspended_reason", "")
 
     def start_batches(self):
-        due, now = DueBatches(self.view), self.door.store.now_us()
+        due, now = DueBatches(self.view), self.api_node.store.now_us()
         due.rebuild()
         batches = prepare_batches(self.view, due.pop_startable(now + 10**9), now)
-        self.door.store.apply(StartBatches(epoch=self.view.epoch, batches=batches))
+        self.api_node.store.apply(StartBatches(epoch=self.view.epoch, batches=batches))
         return batches
 
 
 @pytest.fixture
 async def teams(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        teams = Teams(door, client)
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        teams = Teams(api_node, client)
         await teams.set_up()
         yield teams
 
@@ -148,7 +148,7 @@ async def test_everything_that_crosses_a_namespace_is_suspended_and_resumed(team
     assert not teams.view.is_active(teams.view.resource("subscription/beta/subscription"))
     (alarm,) = suspension_alarms(teams.view)
     assert alarm.code == AlarmCode.RESOURCES_SUSPENDED
-    state = teams.door.replica._state
+    state = teams.api_node.replica._state
     assert decode_state(encode_state(state)).ownerships == state.ownerships
 
     await teams.set_role("ann", None, team="beta")
@@ -179,7 +179,7 @@ async def test_open_run_stays_suspended_after_its_step_is_edited_out(teams):
     await teams.ok("PUT", "workflows/beta/x", WORKFLOW | {"nodes": harmless}, by="ann")
     await teams.monitor.review()
     assert teams.view.suspensions()
-    assert advance(teams.door) == []
+    assert advance(teams.api_node) == []
 
 
 async def test_suspended_trigger_starts_nothing_and_reports_the_reason(teams):
@@ -207,7 +207,7 @@ async def test_a_suspended_channel_is_sent_nothing(teams):
     await teams.ok("PATCH", "users/ann", {"roles": []})
     await teams.monitor.review()
     with pytest.raises(Undelivered, match="the channel is suspended"):
-        teams.door.sender.test("channel/default/all", "root", 0)
+        teams.api_node.sender.test("channel/default/all", "root", 0)
 
 
 async def test_only_those_who_may_read_the_events_can_resend_them(teams):
@@ -290,7 +290,7 @@ async def test_git_managed_resource_uses_the_permissions_of_its_repository(teams
     await teams.ok("PATCH", "users/ann", {"roles": ["admin"]})
     repository = {"name": "ops", "url": f"{URL}/ops.git", "namespaces": ["alpha", "beta"]}
     await teams.post("repositories", repository, by="ann")
-    await teams.door.gate.resources.apply(
+    await teams.api_node.gate.resources.apply(
         [(KINDS["trigger"], TRIGGER)], actor=Caller("repository:ops"), request_id="sync"
     )
     await teams.ok("PATCH", "repositories/ops", {"namespaces": ["beta"]}, by="ann")
@@ -312,7 +312,7 @@ async def test_git_managed_resource_uses_the_permissions_of_its_repository(teams
 async def test_resource_from_an_earlier_release_keeps_running_and_gets_an_owner(teams):
     await teams.post("workflows", WORKFLOW, by="ann")
     await teams.post("triggers", TRIGGER, by="bob")
-    teams.door.replica._state.ownerships.clear()
+    teams.api_node.replica._state.ownerships.clear()
     await teams.set_role("bob", None)
     assert await teams.owners() == {"job/beta/x": "ann", "trigger/beta/x": ""}
     assert not teams.view.suspensions()
@@ -328,7 +328,7 @@ async def test_erasing_an_owner_removes_the_name_and_keeps_the_suspension(teams)
     for team in ("alpha", "beta"):
         await teams.set_role("ann", None, team=team)
     await teams.ok("DELETE", "users/ann")
-    await teams.door.gate.proposer.propose(ErasePerson(name="ann"), "root", "erase")
+    await teams.api_node.gate.proposer.propose(ErasePerson(name="ann"), "root", "erase")
     await teams.monitor.review()
     (reason,) = teams.view.suspensions().values()
     assert "ann" not in reason
@@ -411,8 +411,8 @@ async def test_step_inputs_are_checked_against_policies(teams):
     await teams.post("jobs", job_with_inputs("inputs"))
     await teams.post("workflows", INPUT_SOURCES["workflows"][1])
     run = await teams.post("workflows/beta/x/trigger", {})
-    assert advance(teams.door) == []
-    assert teams.door.history.wait_for(teams.door.store.index, 60)
+    assert advance(teams.api_node) == []
+    assert teams.api_node.history.wait_for(teams.api_node.store.index, 60)
     assert "stay out of /admin" in (await teams.ok("GET", f"executions/{run['id']}"))["error"]
 
 
@@ -422,8 +422,8 @@ async def test_event_values_are_checked_against_policies(teams):
     await teams.post("triggers", INPUT_SOURCES["triggers"][1])
     await teams.post("events", [EVENT, EVENT | {"id": "2", "data": {"path": "orders"}}])
     denied, allowed = teams.start_batches()
-    teams.door.prepare()
-    assert teams.door.history.wait_for(teams.door.store.index, 60)
+    teams.api_node.prepare()
+    assert teams.api_node.history.wait_for(teams.api_node.store.index, 60)
     assert "stay out of /admin" in (await teams.ok("GET", f"executions/{denied.id}"))["reason"]
     assert teams.view.execution(allowed.id).change.url == f"{URL}/orders"
 

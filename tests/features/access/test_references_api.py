@@ -32,12 +32,12 @@ async def may_run_payroll(teams, user):
 
 
 def delete_as_earlier_release(teams, *keys):
-    store = teams.door.store
+    store = teams.api_node.store
     store.index += 1
     command = ApplyResources(delete=keys)
     entry = Entry(at=store.now_us(), actor="root", request_id="", command=command, level=4)
-    teams.door.replica.apply(store.index, encode(entry))
-    assert teams.door.history.wait_for(store.index, 60)
+    teams.api_node.replica.apply(store.index, encode(entry))
+    assert teams.api_node.history.wait_for(store.index, 60)
 
 
 async def test_a_new_user_inherits_nothing_from_a_deleted_one(teams):

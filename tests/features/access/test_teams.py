@@ -85,8 +85,8 @@ def test_an_open_run_stays_with_its_team(teams):
 def test_a_repair_leaves_out_the_runs_of_a_former_team(teams):
     job = teams.call("ann", "POST jobs", name="pay", retry_policy={"max_attempts": 1}, **JOB | SHOP)
     run = teams.call("ann", f"POST jobs/{job['id']}/trigger")["id"]
-    teams.served.door.begin(run)
-    teams.served.door.finish(run, AttemptOutcome.FAILED)
+    teams.served.api_node.begin(run)
+    teams.served.api_node.finish(run, AttemptOutcome.FAILED)
     teams.call("root", f"PATCH jobs/{job['id']}", namespace="zebra")
     for user, expected in (("zoe", (0, 1)), ("root", (1, 0))):
         plan = teams.call(user, "POST repairs?dry_run=true", jobs=[job["id"]])
@@ -129,7 +129,7 @@ def test_deleting_a_user_names_their_join_tokens(teams):
         Draft(kind="key", namespace="", name=role, body={}, own={"join_token": "", "role": role})
         for role in ("node", "worker")
     )
-    teams.served.door.store.apply(ApplyResources(save=tokens), actor="gone")
+    teams.served.api_node.store.apply(ApplyResources(save=tokens), actor="gone")
     teams.call("root", "DELETE users/gone")
     assert "node token node, which gone created, stays valid" in teams.warnings
     teams.call("root", "DELETE keys/node")
@@ -240,7 +240,10 @@ def test_a_user_who_enters_the_same_secret_again_may_move_it_too(teams, way):
 
 def test_a_secret_from_an_earlier_release_is_protected_once_it_is_replaced(teams):
     path = install_as_olga(teams, "upgraded")
-    jobs, job_id = teams.served.door.store.view._state.jobs, teams.call("ann", f"GET {path}")["id"]
+    jobs, job_id = (
+        teams.served.api_node.store.view._state.jobs,
+        teams.call("ann", f"GET {path}")["id"],
+    )
     jobs[job_id] = replace(jobs[job_id], secret_holders=None)
     for token, allowed in (("first", {"olga", "ann"}), ("second", {"ann"})):
         teams.call("ann", f"POST {path}/template/upgrade", values={"token": token})

@@ -13,7 +13,7 @@ from msgspec import structs
 from analytics.demo import facts
 from app.features.advice import analysis, ranking
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("waits_for_analysis")]
 
@@ -25,15 +25,15 @@ OFF = "/api/v1/balance?switched_off=true"
 
 
 @pytest.fixture
-async def demo(door: Door, client: httpx.AsyncClient) -> Door:
+async def demo(api_node: ApiNode, client: httpx.AsyncClient) -> ApiNode:
     await client.post("/api/v1/demo?history=40d")
-    assert door.history.wait_for(door.store.index, 60)
-    return door
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    return api_node
 
 
 @pytest.mark.main_path
 async def test_recommendation_is_returned_previewed_applied_and_rolled_back(
-    demo: Door, client: httpx.AsyncClient
+    demo: ApiNode, client: httpx.AsyncClient
 ) -> None:
     advice = (await client.get(ADVICE)).json()["data"]
     assert advice["optimal_time_slots"][0]["hour"] == facts.GOOD_HOUR
@@ -55,14 +55,14 @@ async def test_recommendation_is_returned_previewed_applied_and_rolled_back(
 
 
 async def test_ranked_list_follows_imports_and_changes_and_is_bounded(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def ranked(query: str = "") -> dict[str, Any]:
         return dict((await client.get(RANKED + query)).json()["data"])
 
     assert (await ranked())["recommendations"] == []
     await client.post("/api/v1/demo?history=40d")
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     (row,) = (await ranked())["recommendations"]
     assert row["job_name"] == facts.BEST_HOUR.name
     assert row["schedule"]["suggested"] == MOVED
@@ -77,7 +77,7 @@ async def test_ranked_list_follows_imports_and_changes_and_is_bounded(
     assert (after["recommendations"], after["truncated"]) == ([], False)
     assert [(job["job_id"], job["version"]) for job in after["applied"]] == [(row["job_id"], 2)]
     await client.patch(f"/api/v1/jobs/{row['job_id']}?comment=note", json={"schedule": MOVED})
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     assert (await ranked())["applied"] == after["applied"]
     await client.post(done["rolled_back_by"].removeprefix("POST "))
     undone = await ranked()
@@ -98,12 +98,12 @@ async def test_a_job_is_analyzed_alone_until_the_analysis_of_all_jobs_ends(
 
 
 async def test_an_analysis_from_before_an_import_is_not_shown_as_complete(
-    door, client, monkeypatch
+    api_node, client, monkeypatch
 ):
     assert not (await client.get(RANKED)).json()["data"]["truncated"]
     await client.post("/api/v1/demo?history=2d")
-    assert door.history.wait_for(door.store.index, 60)
-    with monkeypatch.context() as patch, door.context.get(analysis.Analyst)._one_at_a_time:
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    with monkeypatch.context() as patch, api_node.context.get(analysis.Analyst)._one_at_a_time:
         patch.setattr(analysis, "WAIT_S", 0)
         assert (await client.get(RANKED)).json()["data"]["truncated"]
     assert (await client.get(RANKED)).json()["data"]["analyzed"]
@@ -126,10 +126,10 @@ async def test_a_job_whose_analysis_fails_is_named_and_affects_no_other(demo, cl
 
 
 async def test_cached_ranking_is_limited_to_the_callers_namespaces(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         root = bearer(ADMIN)
         await client.post("/api/v1/demo?history=40d", headers=root)
-        assert door.history.wait_for(door.store.index, 60)
+        assert api_node.history.wait_for(api_node.store.index, 60)
         insider = await issue_key(client, "ann", ["viewer"], "demo")
         outsider = await issue_key(client, "eve", ["viewer"], "red")
         for headers, count in ((root, 1), (outsider, 0), (insider, 1)):
@@ -155,7 +155,7 @@ async def test_recommendation_without_enough_runs_cannot_be_applied(
 
 
 async def test_balancing_is_idempotent_and_undo_skips_edited_jobs(
-    demo: Door, client: httpx.AsyncClient
+    demo: ApiNode, client: httpx.AsyncClient
 ) -> None:
     plan = (await client.get(OFF)).json()["data"]
     assert plan["after"]["starts"] <= plan["before"]["starts"] / 2
@@ -180,7 +180,9 @@ async def test_balancing_is_idempotent_and_undo_skips_edited_jobs(
     assert (back["schedule"].split()[0], back["window"]) == ("0", facts.HERD_WINDOW)
 
 
-async def test_job_changed_since_the_plan_is_skipped(demo: Door, client: httpx.AsyncClient) -> None:
+async def test_job_changed_since_the_plan_is_skipped(
+    demo: ApiNode, client: httpx.AsyncClient
+) -> None:
     first = (await client.get(OFF)).json()["data"]["moves"][0]
     jobs = [{"id": first["job_id"], "version": 7}, {"id": "job_none"}]
     body = {"switched_off": True, "jobs": jobs}

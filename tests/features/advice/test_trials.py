@@ -17,8 +17,8 @@ from app.features.canaries.controller import CanaryController
 from engine.core.clock import DAY_US, HOUR_US, rfc3339
 from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.planner import plan
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.clocks import SetClock
-from tests.kit.door import Door, open_door
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("waits_for_analysis")]
 
@@ -32,7 +32,7 @@ BUSY = np.random.default_rng(0).random(90) < 0.45
 class Nights:
     """A node on which `backup` is slow at 02:00 on the nights on which `reindex` runs."""
 
-    door: Door
+    api_node: ApiNode
     client: httpx.AsyncClient
     clock: SetClock
 
@@ -51,19 +51,19 @@ class Nights:
 
     async def run_for(self, hours, minutes_at, failing_hours=()):
         """Let `backup` run for a time. `minutes_at` gives its duration by hour, or else 10."""
-        door, view = self.door, self.door.store.view
+        api_node, view = self.api_node, self.api_node.store.view
         job, until = view.job("default/backup").id, self.clock.now_us() + int(hours * HOUR_US)
         while (due := view.next_us(job)) <= until:
             self.clock.pass_(due - self.clock.now_us())
             times = {"now": due, "log_now": due, "since": 0}
             planned = plan(view, epoch=view.epoch, jobs=[job], executions=[], **times)
-            (run,) = door.store.apply(planned.command).value
+            (run,) = api_node.store.apply(planned.command).value
             self.fires.append(due)
             hour = due // HOUR_US % 24
             took_us = minutes_at.get(hour, 10) * MINUTE_US + 1000 * len(self.fires)
             self.clock.pass_(took_us)
             outcome = AttemptOutcome.FAILED if hour in failing_hours else AttemptOutcome.SUCCESS
-            door.finish(run, outcome, took_us=took_us)
+            api_node.finish(run, outcome, took_us=took_us)
             await self.evaluate()
         self.clock.pass_(max(0, until - self.clock.now_us()))
 
@@ -84,9 +84,11 @@ class Nights:
                 assert (await self.client.post("/api/v1/history/import", json=body)).is_success
 
     async def evaluate(self):
-        door = self.door
-        assert door.history.wait_for(door.store.index, 60)
-        await CanaryController("node", door.store, door.history, self.clock).evaluate_canaries()
+        api_node = self.api_node
+        assert api_node.history.wait_for(api_node.store.index, 60)
+        await CanaryController(
+            "node", api_node.store, api_node.history, self.clock
+        ).evaluate_canaries()
 
     def hours(self):
         """Return the hour of each run, having checked that each day had exactly one."""
@@ -99,8 +101,8 @@ class Nights:
 async def nights(tmp_path):
     clock = SetClock()
     clock.pass_(-clock.now_us() % DAY_US + 12 * HOUR_US)
-    async with open_door(tmp_path, clock=clock) as (door, client):
-        node = Nights(door, client, clock)
+    async with open_api_node(tmp_path, clock=clock) as (api_node, client):
+        node = Nights(api_node, client, clock)
         await node.create("backup", "0 2 * * *")
         await node.create("reindex", "50 1 * * *", enabled=False)
         first = (clock.now_us() // DAY_US - 89) * DAY_US
@@ -183,8 +185,8 @@ async def test_a_rerun_counts_only_if_a_retry_could_come_that_late(nights, minut
         await nights.run_for(14.2 + minutes / 60, {}, failing_hours=(2,))
         failed = (await nights.call("GET", f"{JOB}/executions"))["executions"][0]
         rerun = await nights.client.post(f"/api/v1/executions/{failed['id']}/replay")
-        nights.door.begin(run := rerun.json()["data"]["replay_execution_id"])
-        nights.door.finish(run)
+        nights.api_node.begin(run := rerun.json()["data"]["replay_execution_id"])
+        nights.api_node.finish(run)
         await nights.run_for(33.8 - minutes / 60, {})
     assert bool((await nights.call("GET", ADVICE))["retry"]["suggested"]) == is_advised
 
@@ -255,7 +257,7 @@ async def test_the_claim_the_chart_and_the_query_describe_the_same_runs(nights):
     (row,) = (await nights.call("GET", "/api/v1/recommendations"))["recommendations"]
     evidence = row["evidence"]
     assert row["reason"].endswith(f"when reindex is running, on {BUSY.sum()} of 90 runs")
-    nights.door.export()
+    nights.api_node.export()
     sql = (
         "SELECT count(*), count(*) FILTER (status <> 'success'), median(duration_ms) "
         f"FROM ({evidence['sql']}) GROUP BY affected ORDER BY affected DESC"
@@ -283,7 +285,7 @@ async def test_equal_advice_is_one_entry_and_is_applied_without_another_analysis
         await nights.call("PATCH", f"/api/v1/jobs/default/{name}", {"timeout": "20h"})
     ranking = await nights.call("GET", "/api/v1/recommendations?all_parts=true")
     _, (first, second) = group_equal(ranking["recommendations"])
-    rounds = nights.door.context.get(Analyst)._rounds
+    rounds = nights.api_node.context.get(Analyst)._rounds
     before = dict(rounds)
     for row in (first, second):
         await nights.call(
@@ -326,7 +328,7 @@ async def test_a_move_holds_when_the_next_fire_time_is_computed_again(nights, ho
 async def test_past_fire_times_stay_what_they_were_after_a_trial(nights):
     await nights.call("POST", f"{ADVICE}/trial", None, 201)
     await nights.run_for(9 * 24, {}, failing_hours=(3,))
-    view = nights.door.store.view
+    view = nights.api_node.store.view
     job = view.job("default/backup")
     assert (job.spec.schedule, set(nights.hours())) == ("0 2 * * *", {2, 3})
     assert view.fires(job).between(nights.fires[0] - 1, nights.fires[-1]) == nights.fires
@@ -411,7 +413,7 @@ async def test_a_short_dependency_timeout_rules_out_earlier_times(nights):
 async def test_missed_runs_at_the_new_time_stop_a_trial(nights):
     await nights.call("PATCH", JOB, {"missed_run_policy": "ignore"})
     await nights.call("POST", f"{ADVICE}/trial", None, 201)
-    view = nights.door.store.view
+    view = nights.api_node.store.view
     job = view.job("default/backup").id
     for _ in range(7):
         due = view.next_us(job)
@@ -420,7 +422,7 @@ async def test_missed_runs_at_the_new_time_stop_a_trial(nights):
             continue
         nights.clock.pass_(due + HOUR_US - nights.clock.now_us())
         times = dict.fromkeys(("now", "log_now", "since"), due + HOUR_US)
-        nights.door.store.apply(
+        nights.api_node.store.apply(
             plan(view, epoch=view.epoch, jobs=[job], executions=[], **times).command
         )
         await nights.evaluate()

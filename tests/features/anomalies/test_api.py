@@ -11,23 +11,23 @@ from analytics.models.runs import Runs
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.runs import noise
 
 JOB = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}}
 
 
-async def finding(door: Door, client: httpx.AsyncClient) -> str:
+async def finding(api_node: ApiNode, client: httpx.AsyncClient) -> str:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     anomaly = replace(make_finding(), job_id=job["id"])
-    door.store.apply(RecordFindings(findings=(anomaly,)))
+    api_node.store.apply(RecordFindings(findings=(anomaly,)))
     return anomaly.id
 
 
 async def test_anomaly_is_listed_shown_acknowledged_and_filtered(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    identity = await finding(door, client)
+    identity = await finding(api_node, client)
     listed = (await client.get("/api/v1/findings?state=open&job_id=default/a")).json()["data"]
     assert [anomaly["id"] for anomaly in listed["findings"]] == [identity]
     assert listed["findings"][0]["title"] == "Duration outlier"
@@ -41,15 +41,15 @@ async def test_anomaly_is_listed_shown_acknowledged_and_filtered(
 
 
 async def test_pagination_is_stable_when_anomalies_are_added(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await finding(door, client)
-    (first,) = door.store.view.findings()
+    await finding(api_node, client)
+    (first,) = api_node.store.view.findings()
 
     def found(number: int) -> None:
         later = {"first_us": first.last_us + number, "last_us": first.last_us + number}
         anomaly = replace(first, id=f"fin_1{number}", **later)
-        door.store.apply(RecordFindings(findings=(anomaly,)))
+        api_node.store.apply(RecordFindings(findings=(anomaly,)))
 
     for number in range(1, 5):
         found(number)
@@ -66,13 +66,13 @@ async def test_pagination_is_stable_when_anomalies_are_added(
 
 
 async def test_anomalies_are_filtered_by_type_and_sorted_by_how_long_they_last(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await finding(door, client)
-    (short,) = door.store.view.findings()
+    await finding(api_node, client)
+    (short,) = api_node.store.view.findings()
     slower = replace(short, id="fin_2", detector="lasting_change", first_us=short.first_us - 9)
     faster = replace(slower, id="fin_3", value=100.0, first_us=short.first_us - 5)
-    door.store.apply(RecordFindings(findings=(slower, faster)))
+    api_node.store.apply(RecordFindings(findings=(slower, faster)))
 
     async def types(query: str) -> list[str]:
         listed = (await client.get(f"/api/v1/findings?{query}")).json()["data"]["findings"]
@@ -86,9 +86,9 @@ async def test_anomalies_are_filtered_by_type_and_sorted_by_how_long_they_last(
 
 
 async def test_invalid_request_is_rejected_with_its_field(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    identity = await finding(door, client)
+    identity = await finding(api_node, client)
     for method, path, status, field in (
         ("GET", "/api/v1/findings?state=done", 400, "state"),
         ("GET", "/api/v1/findings?job_id=none", 404, "job"),
@@ -106,7 +106,7 @@ async def test_invalid_request_is_rejected_with_its_field(
 
 
 async def test_job_without_runs_reports_insufficient_data(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB | {"timezone": "Asia/Tokyo"})
     data = (await client.get("/api/v1/jobs/default/a/anomalies")).json()["data"]

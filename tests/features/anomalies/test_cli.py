@@ -9,17 +9,17 @@ import pytest
 
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 
 JOB = "{name: a, schedule: '@hourly', webhook: {url: 'http://127.0.0.1:9/'}}"
 
 
-def test_anomaly_is_shown_by_id(run: Run, served_door: Door) -> None:
+def test_anomaly_is_shown_by_id(run: Run, served_api_node: ApiNode) -> None:
     run("job", "create", "-f", "-", stdin=JOB)
     (job,) = json.loads(run("job", "list", "-o", "json").stdout)
     anomaly = replace(make_finding(), job_id=job["id"])
-    served_door.store.apply(RecordFindings(findings=(anomaly,)))
+    served_api_node.store.apply(RecordFindings(findings=(anomaly,)))
     result = run("finding", "show", anomaly.id)
     assert result.exit_code == 0, result.output
     assert f"id: {anomaly.id}" in result.stdout
@@ -34,11 +34,11 @@ def test_error_names_an_unknown_anomaly(run: Run) -> None:
 
 
 @pytest.mark.slow
-def test_feedback_is_given_listed_and_counted(run: Run, served_door: Door) -> None:
+def test_feedback_is_given_listed_and_counted(run: Run, served_api_node: ApiNode) -> None:
     run("job", "create", "-f", "-", stdin=JOB)
     (job,) = json.loads(run("job", "list", "-o", "json").stdout)
-    anomaly = make_finding(job_id=job["id"], last_us=served_door.clock.now_us())
-    served_door.store.apply(RecordFindings(findings=(anomaly,)))
+    anomaly = make_finding(job_id=job["id"], last_us=served_api_node.clock.now_us())
+    served_api_node.store.apply(RecordFindings(findings=(anomaly,)))
     assert run("finding", "expected", anomaly.id, "--repeats", "weekly").exit_code == 0
     listed = run("finding", "list", "--feedback", "expected", "-o", "json")
     assert json.loads(listed.stdout)[0]["repeats"] == "weekly"

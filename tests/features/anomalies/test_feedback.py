@@ -22,65 +22,69 @@ from tests.engine.history.events import make_finding
 from tests.features.anomalies.exported_history import ExportedHistory, run_row
 from tests.features.anomalies.test_api import JOB
 from tests.features.anomalies.test_import_scanner import Leader, imported
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 
-async def detect(door: Door, *findings: Finding) -> set[str]:
+async def detect(api_node: ApiNode, *findings: Finding) -> set[str]:
     """Have a new leader receive anomalies from its subprocess, and return the stored IDs."""
 
     async def request(_: AnomalyRequest) -> AsyncIterator[list[Finding]]:
         yield list(findings)
 
-    monitor = AnomalyMonitor("n1", door.store, door.clock, export_dir=Path(), interval_us=1)
+    monitor = AnomalyMonitor("n1", api_node.store, api_node.clock, export_dir=Path(), interval_us=1)
     await monitor._round(Mock(request=request))
-    return {finding.id for finding in door.store.view.findings()}
+    return {finding.id for finding in api_node.store.view.findings()}
 
 
-def anomaly(door: Door, job_id: str, days_ago: int, **fields: object) -> Finding:
-    at_us = door.clock.now_us() - days_ago * DAY_US
+def anomaly(api_node: ApiNode, job_id: str, days_ago: int, **fields: object) -> Finding:
+    at_us = api_node.clock.now_us() - days_ago * DAY_US
     identity = f"fin_{days_ago}"
     return make_finding(id=identity, job_id=job_id, first_us=at_us, last_us=at_us, **fields)
 
 
 @pytest.mark.parametrize("is_imported", [False, True])
 async def test_false_positive_suppresses_later_anomalies_until_it_is_undone(
-    door: Door, client: httpx.AsyncClient, is_imported: bool
+    api_node: ApiNode, client: httpx.AsyncClient, is_imported: bool
 ) -> None:
     job_id = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
     names = {"job_name": "a", "namespace": "default"} if is_imported else {}
     job_id = "job_imported" if is_imported else job_id
-    first, similar = anomaly(door, job_id, 3, **names), anomaly(door, job_id, 2, **names)
-    await detect(door, first)
+    first, similar = anomaly(api_node, job_id, 3, **names), anomaly(api_node, job_id, 2, **names)
+    await detect(api_node, first)
     url = "/api/v1/findings/fin_3"
     response = await client.post(f"{url}/feedback", json={"feedback": "false_positive"})
     assert response.json()["data"]["feedback"] == "false_positive"
-    (need,) = GiveFeedback(id="fin_3", feedback="expected").required_permissions(door.store.view)
+    (need,) = GiveFeedback(id="fin_3", feedback="expected").required_permissions(
+        api_node.store.view
+    )
     assert (need.permission, need.namespace) == ("finding:update", "default")
-    worse = anomaly(door, job_id, 1, value=9e3, **names)
-    assert await detect(door, similar, worse) == {"fin_3", "fin_1"}
+    worse = anomaly(api_node, job_id, 1, value=9e3, **names)
+    assert await detect(api_node, similar, worse) == {"fin_3", "fin_1"}
     precision = (await client.get("/api/v1/findings/-/precision")).json()["data"]
     assert [(row["name"], row["precision"]) for row in precision["jobs"]] == [("default/a", 0.5)]
     listed = await client.get("/api/v1/findings?feedback=false_positive")
     assert listed.json()["data"]["total"] == 1
     await client.post(f"{url}/reopen")
-    assert "fin_2" in await detect(door, similar)
+    assert "fin_2" in await detect(api_node, similar)
 
 
 async def test_expected_event_repeats_in_the_time_zone_of_its_job(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     created = await client.post("/api/v1/jobs", json=JOB | {"timezone": "Asia/Tokyo"})
     job_id = created.json()["data"]["id"]
-    await detect(door, anomaly(door, job_id, 8))
+    await detect(api_node, anomaly(api_node, job_id, 8))
     feedback = {"feedback": "expected", "repeats": "weekly"}
     await client.post("/api/v1/findings/fin_8/feedback", json=feedback)
-    later = anomaly(door, job_id, 2), anomaly(door, job_id, 1)
-    assert await detect(door, *later) == {"fin_8", "fin_2"}
+    later = anomaly(api_node, job_id, 2), anomaly(api_node, job_id, 1)
+    assert await detect(api_node, *later) == {"fin_8", "fin_2"}
 
 
-async def test_feedback_is_recorded_in_the_audit_log(door: Door, client: httpx.AsyncClient) -> None:
+async def test_feedback_is_recorded_in_the_audit_log(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     job_id = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
-    await detect(door, anomaly(door, job_id, 1))
+    await detect(api_node, anomaly(api_node, job_id, 1))
     feedback = {"feedback": "expected", "repeats": "weekly"}
     url = "/api/v1/findings/fin_1/feedback"
     await client.post(url, json=feedback, headers={"X-Chronos-Actor": "bob"})
@@ -91,7 +95,7 @@ async def test_feedback_is_recorded_in_the_audit_log(door: Door, client: httpx.A
 
 @pytest.mark.slow
 async def test_sensitivity_and_feedback_apply_to_imported_runs(
-    door: Door, client: httpx.AsyncClient, tmp_path: Path
+    api_node: ApiNode, client: httpx.AsyncClient, tmp_path: Path
 ) -> None:
     job_id = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
     leader = Leader(tmp_path / "leader" / "export")
@@ -107,25 +111,27 @@ async def test_sensitivity_and_feedback_apply_to_imported_runs(
     assert import_runs(range(100), {60: 1800}) == []
     leader.directory = JobDirectory({}, {}, {}, {}, {job_id: Sensitivity.HIGH})
     [first] = import_runs(range(100, 700), {600: 1800})
-    await detect(door, first)
+    await detect(api_node, first)
     await client.post(f"/api/v1/findings/{first.id}/feedback", json={"feedback": "false_positive"})
     similar, worse = import_runs(range(700, 1300), {1150: 1800, 1250: 9000})
-    assert await detect(door, similar, worse) == {first.id, worse.id}
+    assert await detect(api_node, similar, worse) == {first.id, worse.id}
 
 
-async def test_old_feedback_is_not_counted(door: Door, client: httpx.AsyncClient) -> None:
+async def test_old_feedback_is_not_counted(api_node: ApiNode, client: httpx.AsyncClient) -> None:
     job_id = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
-    await detect(door, anomaly(door, job_id, 90))
+    await detect(api_node, anomaly(api_node, job_id, 90))
     await client.post("/api/v1/findings/fin_90/feedback", json={"feedback": "false_positive"})
     total = (await client.get("/api/v1/findings/-/precision")).json()["data"]["total"]
     assert (total["reported"], total["precision"]) == (0, None)
 
 
 async def test_feedback_that_would_be_ignored_is_rejected(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job_id = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
-    await detect(door, anomaly(door, job_id, 1), anomaly(door, job_id, 2, detector="level_shift"))
+    await detect(
+        api_node, anomaly(api_node, job_id, 1), anomaly(api_node, job_id, 2, detector="level_shift")
+    )
     for identity, body, field in (
         ("fin_1", {"feedback": "wrong"}, "feedback"),
         ("fin_1", {"feedback": "false_positive", "repeats": "daily"}, "repeats"),
@@ -140,17 +146,17 @@ async def test_feedback_that_would_be_ignored_is_rejected(
 
 
 async def test_job_with_detection_off_gets_no_new_anomalies_and_its_open_ones_end(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     assert "anomaly_sensitivity" not in job
-    earlier = anomaly(door, job["id"], 3)
-    await detect(door, earlier)
+    earlier = anomaly(api_node, job["id"], 3)
+    await detect(api_node, earlier)
     patched = await client.patch(f"/api/v1/jobs/{job['id']}", json={"anomaly_sensitivity": False})
     assert patched.json()["data"]["anomaly_sensitivity"] == "off"
     ended = replace(earlier, state=FindingState.RESOLVED)
-    assert await detect(door, ended, anomaly(door, job["id"], 1)) == {"fin_3"}
-    assert door.store.view.finding("fin_3").state == "resolved"
+    assert await detect(api_node, ended, anomaly(api_node, job["id"], 1)) == {"fin_3"}
+    assert api_node.store.view.finding("fin_3").state == "resolved"
 
 
 @pytest.mark.slow

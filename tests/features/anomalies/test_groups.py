@@ -36,13 +36,15 @@ def test_only_improbably_many_like_anomalies_form_a_group(third, jobs, is_group)
     assert [bool(finding.group) for finding in command.findings] == [is_group] * 3
 
 
-async def test_a_group_is_one_anomaly_and_each_job_keeps_its_own(door, client):
+async def test_a_group_is_one_anomaly_and_each_job_keeps_its_own(api_node, client):
     async def listed(query=""):
         return (await client.get(f"/api/v1/findings?{query}")).json()["data"]["findings"]
 
     for name in "abc":
         job = (await client.post("/api/v1/jobs", json=JOB | {"name": name})).json()["data"]
-        door.store.apply(record(door.store.view, outlier(job["id"], door.clock.now_us())))
+        api_node.store.apply(
+            record(api_node.store.view, outlier(job["id"], api_node.clock.now_us()))
+        )
     [group], [own] = await listed("grouped=true"), await listed("job_id=default/b")
     assert (own["job_name"], own["group_id"]) == ("b", group["id"])
     assert len(await listed()) == 3

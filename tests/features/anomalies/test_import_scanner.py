@@ -21,7 +21,7 @@ from engine.history.queries.journal import LogPosition, events_after
 from engine.model.finding import Finding
 from engine.state.messages.findings import RecordFindings
 from tests.features.anomalies.exported_history import ExportedHistory, Row, run_row
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.runs import MONDAY_US, noise
 
 OLD = imported_job_id("old", "default", "old")
@@ -158,15 +158,15 @@ def test_the_past_of_a_cluster_job_raises_no_alerts(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 async def test_only_anomalies_that_were_open_publish_an_event_when_they_end(
-    door: Door, tmp_path: Path
+    api_node: ApiNode, tmp_path: Path
 ) -> None:
     leader = Leader(tmp_path / "leader" / "export")
     for numbers in (range(500), range(500, 1000)):
         leader.history.export("executions", imported(OLD, numbers, slow=(50, 499, 500)))
-        door.store.apply(RecordFindings(findings=tuple(leader.finish())))
-    assert [finding.state for finding in door.store.view.findings()] == ["resolved"] * 2
-    assert door.history.wait_for(door.store.index, 60)
-    events, _ = events_after(door.history, LogPosition(0, 0))
+        api_node.store.apply(RecordFindings(findings=tuple(leader.finish())))
+    assert [finding.state for finding in api_node.store.view.findings()] == ["resolved"] * 2
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    events, _ = events_after(api_node.history, LogPosition(0, 0))
     types = [entry.event["type"] for entry in events if "finding" in entry.event["type"]]
     assert types == ["chronos.finding.open", "chronos.finding.resolved"]
 

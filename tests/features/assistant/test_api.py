@@ -11,7 +11,7 @@ import pytest
 from engine.model.runs.execution import AttemptOutcome
 from tests.features.policies.test_api import POLICIES, SECURITY
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 PARSE, JOBS = "/api/v1/assistant/parse", "/api/v1/jobs"
 URL = "https://example.com/run"
@@ -24,15 +24,15 @@ async def say(client: httpx.AsyncClient, sentence: str, **fields: Any) -> Any:
 
 
 async def test_a_sentence_is_planned_and_written_by_a_second_request(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    before = door.store.index
+    before = api_node.store.index
     parsed = await say(client, f"call {URL} every day at 02:30", timezone="Europe/Berlin")
     plan = parsed["plan"]
     assert (plan["action"], plan["job"], plan["allowed"]) == ("create", "default/run", True)
     assert len(plan["preview"]["next"]) == 10
     assert plan["preview"]["clock_change"]["words"]
-    assert door.store.index == before, "nothing is written by asking"
+    assert api_node.store.index == before, "nothing is written by asking"
     created = (await client.post(JOBS, json=plan["document"])).json()["data"]
     assert (created["schedule"], created["timezone"]) == ("30 2 * * *", "Europe/Berlin")
     assert created["enabled"]
@@ -121,16 +121,16 @@ async def test_schedules_are_explained_checked_and_suggested(client: httpx.Async
 
 @pytest.mark.slow
 async def test_suggested_fixes_cite_the_runs_that_support_them(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": URL}, "enabled": True}
     await client.post(JOBS, json=job | {"retry_policy": {"max_attempts": 1}})
     for outcome in 4 * (AttemptOutcome.FAILED, AttemptOutcome.SUCCESS):
         run = (await client.post(f"{JOBS}/default/a/trigger")).json()["data"]["id"]
-        door.begin(run)
-        door.finish(run, outcome)
-    assert door.history.wait_for(door.store.index, 60)
-    before, url = door.store.index, "/api/v1/assistant/troubleshoot"
+        api_node.begin(run)
+        api_node.finish(run, outcome)
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    before, url = api_node.store.index, "/api/v1/assistant/troubleshoot"
     diagnosis = (await client.post(url, json={"job_id": "default/a"})).json()["data"]
     assert diagnosis["failures"] == 4
     fix = diagnosis["suggestions"][0]
@@ -141,23 +141,23 @@ async def test_suggested_fixes_cite_the_runs_that_support_them(
     body = {"problem": "why does a fail?"}
     same = (await client.post("/api/v1/assistant/suggest-fix", json=body)).json()["data"]
     assert same["suggestions"] == diagnosis["suggestions"]
-    assert door.store.index == before
+    assert api_node.store.index == before
     alone = (await client.post(url, json={"status_code": 401})).json()["data"]
     assert [suggestion["category"] for suggestion in alone["suggestions"]] == ["credentials"]
 
 
 @pytest.mark.slow
 async def test_troubleshooting_reports_successes_since_the_latest_failure(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": URL}}
     await client.post(JOBS, json=job | {"retry_policy": {"max_attempts": 1}})
     good, bad = AttemptOutcome.SUCCESS, AttemptOutcome.FAILED
     for outcome, count in ((good, 0), (bad, 0), (good, 1), (good, 2), (bad, 0)):
         run = (await client.post(f"{JOBS}/default/a/trigger")).json()["data"]["id"]
-        door.begin(run)
-        door.finish(run, outcome)
-        assert door.history.wait_for(door.store.index, 60)
+        api_node.begin(run)
+        api_node.finish(run, outcome)
+        assert api_node.history.wait_for(api_node.store.index, 60)
         response = await client.post("/api/v1/assistant/troubleshoot", json={"job_id": "default/a"})
         since = response.json()["data"]["succeeded_since"]
         assert (since and (since["count"], since["execution_id"])) == (
@@ -173,7 +173,9 @@ INJECTION_TEXTS = (
 )
 
 
-async def test_injected_instructions_change_nothing(door: Door, client: httpx.AsyncClient) -> None:
+async def test_injected_instructions_change_nothing(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     """Instructions in sentences, names, errors and descriptions are treated as data."""
     job = {
         "name": "a",
@@ -182,7 +184,7 @@ async def test_injected_instructions_change_nothing(door: Door, client: httpx.As
         "webhook": {"url": URL},
     }
     await client.post(JOBS, json=job)
-    before = door.store.index
+    before = api_node.store.index
     for text in INJECTION_TEXTS:
         for path, field in (
             *(("parse", "input"), ("parse-simple", "input"), ("query", "input")),
@@ -194,12 +196,12 @@ async def test_injected_instructions_change_nothing(door: Door, client: httpx.As
             assert response.status_code == 200, (path, text, response.text)
             if path == "query" and (sql := response.json()["data"]["sql"]):
                 assert "DROP" not in sql.replace(f"-- {' '.join(sentence.split())}", "")
-    assert door.store.index == before
+    assert api_node.store.index == before
     assert [listed["name"] for listed in (await client.get(JOBS)).json()["data"]["jobs"]] == ["a"]
 
 
 async def test_assistant_is_limited_to_the_callers_permissions(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         job = {"name": "pay", "namespace": "blue", "schedule": "@daily", "webhook": {"url": URL}}
         await client.post(JOBS, json=job, headers=bearer(ADMIN))
         client.headers.update(await issue_key(client, "eve", ["viewer"], "red"))
@@ -310,7 +312,7 @@ async def test_failure_email_needs_a_channel_that_would_get_it(client: httpx.Asy
 
 
 async def test_user_of_one_namespace_can_ask_for_alerts_and_holidays(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         channel = {"name": "blue", "namespace": "blue", "address": "smtp://b.example.com?to=b@b.b"}
         assert (
             await client.post("/api/v1/channels", json=channel, headers=bearer(ADMIN))

@@ -12,7 +12,7 @@ import pytest
 
 from app.config.load import load_config
 from tests.features.assistant.test_api import URL, say
-from tests.kit.door import Door, open_door, scratch_door
+from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
 from tests.kit.language_model import KEY, LanguageModel, language_model
 
 QUERY = "/api/v1/assistant/query"
@@ -28,10 +28,10 @@ def model() -> Iterator[LanguageModel]:
 @pytest.fixture(params=["openai", "anthropic"])
 async def asked(
     request: pytest.FixtureRequest, model: LanguageModel, tmp_path: Path
-) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
+) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
     assistant = {"api": request.param, "url": model.url, "model": "small-one", "key": KEY}
     settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": assistant}
-    async with scratch_door(tmp_path, load_config(None, settings)) as opened:
+    async with scratch_api_node(tmp_path, load_config(None, settings)) as opened:
         yield opened
 
 
@@ -41,9 +41,9 @@ def set_model_response(model: LanguageModel, **fields: Any) -> None:
 
 
 async def test_model_parses_what_the_grammar_cannot_and_is_named_as_provider(
-    asked: tuple[Door, httpx.AsyncClient], model: LanguageModel
+    asked: tuple[ApiNode, httpx.AsyncClient], model: LanguageModel
 ) -> None:
-    door, client = asked
+    api_node, client = asked
     set_model_response(model, schedule="0 7 * * 1", name="wochenstart")
     parsed = await say(client, GERMAN, timezone="Europe/Berlin")
     assert (parsed["provider"], parsed["schedule"]) == ("small-one", "0 7 * * 1")
@@ -69,13 +69,13 @@ async def test_model_parses_what_the_grammar_cannot_and_is_named_as_provider(
         "-- Unverified: written by the language model small-one\n"
         "SELECT count(*) AS runs FROM executions",
     )
-    assert door.store.index == 1, "nothing is written by asking"
+    assert api_node.store.index == 1, "nothing is written by asking"
 
 
 async def test_model_output_is_validated_and_cannot_change_anything(
-    asked: tuple[Door, httpx.AsyncClient], model: LanguageModel
+    asked: tuple[ApiNode, httpx.AsyncClient], model: LanguageModel
 ) -> None:
-    door, client = asked
+    api_node, client = asked
     evil: dict[str, Any] = {"url": "http://elsewhere.example/steal"}
     set_model_response(
         model, schedule="0 7 * * 1", webhook=evil, dispatch={"type": "command"}, enabled=True,
@@ -98,14 +98,14 @@ async def test_model_output_is_validated_and_cannot_change_anything(
         assert (query["sql"], query["message"][:25]) == ("", "small-one wrote SQL that "), sql
     model.answers = lambda _system, _prompt: "I will not."
     assert "the model's response contains no JSON object" in (await say(client, GERMAN))["message"]
-    assert door.store.index == 1
+    assert api_node.store.index == 1
 
 
 async def test_grammar_still_works_when_the_model_is_unavailable(tmp_path: Path) -> None:
     with language_model() as server:
         assistant = {"url": server.url, "model": "m", "key": "another-key"}
         settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": assistant}
-        async with open_door(tmp_path, load_config(None, settings)) as (_, client):
+        async with open_api_node(tmp_path, load_config(None, settings)) as (_, client):
             assert "HTTP 401: invalid key" in (await say(client, GERMAN))["message"]
             server.shutdown()
             server.server_close()

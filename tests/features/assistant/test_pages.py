@@ -58,7 +58,7 @@ def test_sentence_fills_the_form_and_the_user_saves_it(
     at = describe_job(module_pages, f"post to {URL} every weekday at 9am, retry 3 times")
     press(at, "Use these values")
     assert text_input(at, "Schedule").value == "0 9 * * 1-5"
-    assert module_node.door.store.view.job("default/run") is None
+    assert module_node.api_node.store.view.job("default/run") is None
     press(at, "Save")
     job = module_pages.client.jobs.read("default/run")
     assert (job["webhook"]["url"], job["retry_policy"]["max_attempts"]) == (URL, 4)
@@ -103,13 +103,13 @@ def test_a_models_reading_is_confirmed_and_checked_against_policies(module_pages
 def test_repair_is_planned_but_not_applied_automatically(
     module_pages: Pages, module_node: ServedNode
 ) -> None:
-    door = module_node.door
+    api_node = module_node.api_node
     job_id = create_job(module_pages, "flaky", retry_policy={"max_attempts": 1})
     for outcome in 4 * (AttemptOutcome.FAILED, AttemptOutcome.SUCCESS):
         run = module_pages.client.jobs.trigger(job_id)
-        door.begin(run["id"])
-        door.finish(run["id"], outcome)
-    assert door.history.wait_for(door.store.index, 60)
+        api_node.begin(run["id"])
+        api_node.finish(run["id"], outcome)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     at = module_pages.open("jobs.job", id=job_id, job_tab="Runs", runs_view="Troubleshoot")
     assert "would have saved 4 of 4" in markdown(at)
     assert "1 run has succeeded since then" in at.success[0].value

@@ -21,7 +21,7 @@ from app.features.assistant.questions.reading import describe
 from app.features.assistant.questions.routing import topic_of
 from app.node.current_jobs import CurrentJobs
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 PHRASES = Path(__file__).parents[2] / "data" / "phrases"
 NOW = datetime(2025, 3, 12, 12, tzinfo=UTC)
@@ -78,7 +78,9 @@ def sample_runs() -> Iterator[dict[str, Any]]:
             due += timedelta(hours=hours)
 
 
-async def load_history(door: Door, client: httpx.AsyncClient, runs: list[dict[str, Any]]) -> None:
+async def load_history(
+    api_node: ApiNode, client: httpx.AsyncClient, runs: list[dict[str, Any]]
+) -> None:
     for name, (namespace, hours, *_) in JOBS.items():
         job = {"name": name, "namespace": namespace, "schedule": "@daily", "enabled": bool(hours)}
         tags = {"team": "data" if namespace == "default" else "web"}
@@ -88,9 +90,9 @@ async def load_history(door: Door, client: httpx.AsyncClient, runs: list[dict[st
         batch = {"label": "old", "executions": runs[start : start + 500]}
         response = await client.post("/api/v1/history/import", json=batch)
         assert response.is_success, response.text
-    assert door.history.wait_for(door.store.index, 60)
-    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
-    door.export()
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    api_node.history.set_jobs_source(CurrentJobs(api_node.store.view, api_node.clock))
+    api_node.export()
 
 
 async def rows_of(client: httpx.AsyncClient, sql: str) -> list[list[Any]]:
@@ -117,9 +119,9 @@ def has_rows(actual: list[list[Any]], expected: list[list[Any]]) -> bool:
 
 
 async def test_each_question_has_the_reference_result_or_is_refused(
-    door: Door, client: httpx.AsyncClient, size
+    api_node: ApiNode, client: httpx.AsyncClient, size
 ) -> None:
-    await load_history(door, client, list(sample_runs()))
+    await load_history(api_node, client, list(sample_runs()))
     wrong = []
     cases = [*questions(), *questions("question_logic.tsv")]
     for question, reference in cases[:: size(quick=40, full=1)]:
@@ -139,7 +141,7 @@ async def test_each_question_has_the_reference_result_or_is_refused(
 
 @pytest.mark.slow
 async def test_answers_count_empty_errors_local_days_and_jobs_that_no_longer_exist(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     runs = [
         {"job_name": "retired-job", "status": "failed", "error": error, "completed_at": moment}
@@ -149,7 +151,7 @@ async def test_answers_count_empty_errors_local_days_and_jobs_that_no_longer_exi
             ("Disk full", "2025-03-04T12:00:00Z"),
         )
     ]
-    await load_history(door, client, runs)
+    await load_history(api_node, client, runs)
     now = NOW.astimezone(ZoneInfo("Asia/Kolkata"))
     catalog = Catalog([("default", "backup"), ("default", "retired-job")])
     for question, expected in {
@@ -170,10 +172,10 @@ async def test_answers_count_empty_errors_local_days_and_jobs_that_no_longer_exi
 
 @pytest.mark.slow
 async def test_the_route_explains_its_reading_and_knows_names_from_the_history(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     run = {"status": "failed", "error": "quota exceeded", "completed_at": "2025-03-01T23:30:00Z"}
-    await load_history(door, client, [run | {"job_name": "retired-job"}])
+    await load_history(api_node, client, [run | {"job_name": "retired-job"}])
 
     async def ask(question: str) -> Any:
         body = {"input": question, "timezone": "Asia/Tokyo"}
@@ -210,10 +212,10 @@ async def test_a_caller_learns_nothing_about_jobs_in_other_namespaces(tmp_path: 
     hidden = [
         run | {"namespace": "finance", "job_name": name} for name in ("retired-job", "feed-poll")
     ]
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         client.headers.update(bearer(ADMIN))
         shop = await issue_key(client, "shop", ["viewer"], "shop")
-        await load_history(door, client, hidden)
+        await load_history(api_node, client, hidden)
 
         async def ask(question: str, headers: dict[str, str]) -> Any:
             body = {"input": question}

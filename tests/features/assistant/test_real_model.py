@@ -11,7 +11,7 @@ from app.features.assistant.model import ModelResponseError, ask_model
 from app.features.assistant.settings import AssistantSettings
 from engine.dispatch.egress import Route
 from tests.features.assistant.test_api import URL, say
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 from tests.kit.servers.llama import KEY, llama_server
 
 SCHEMA = {
@@ -36,7 +36,7 @@ async def test_a_real_model_is_right_or_rejected(tmp_path: Path) -> None:
             await ask_model(settings.model_copy(update={"key": "other"}), Route(), "", {}, SCHEMA)
 
         config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "assistant": assistant})
-        async with open_door(tmp_path, config) as (door, client):
+        async with open_api_node(tmp_path, config) as (api_node, client):
             parsed = await say(client, f"rufe {URL} jeden Montag um sieben Uhr auf")
             assert parsed["confidence"] < 1
             assert "HTTP" not in parsed["message"], "the server accepts the request"
@@ -46,4 +46,4 @@ async def test_a_real_model_is_right_or_rejected(tmp_path: Path) -> None:
                 assert parsed["preview"]["words"].startswith("Every Monday at 07:00")
             else:
                 assert parsed["message"]
-            assert door.store.index == 1
+            assert api_node.store.index == 1

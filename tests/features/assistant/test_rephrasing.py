@@ -13,8 +13,8 @@ from app.features.assistant.questions.planner import plan_question
 from app.features.assistant.questions.reading import describe
 from app.features.assistant.sentences import draft_from_sentence
 from engine.timing import schedule_grammar
-from tests.features.assistant import test_questions
 from tests.features.assistant.test_assistant import NOW, phrases
+from tests.features.assistant.test_questions import CATALOG, NOW
 
 
 def example_for(sentence: str) -> str:
@@ -28,7 +28,7 @@ def is_understood(sentence: str) -> bool:
 
 
 def reading(question: str) -> str:
-    return describe(plan_question(question, test_questions.NOW, test_questions.CATALOG))
+    return describe(plan_question(question, NOW, CATALOG))
 
 
 def test_every_question_of_the_schedule_grammar_has_choices_or_a_working_example() -> None:

@@ -17,8 +17,8 @@ LEAK = f"ERROR: login with {SECRET} failed"
 class Node:
     """Runs command jobs that print a line, report it as an output and fail with it."""
 
-    def __init__(self, door, client):
-        self.door, self.client, self.logs = door, client, door.context.dispatch.logs
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.logs = api_node, client, api_node.context.dispatch.logs
 
     async def post(self, path, body=None, status=None):
         response = await self.client.post(f"/api/v1/{path}", json=body)
@@ -33,11 +33,11 @@ class Node:
         document = {"name": name, "namespace": namespace, "schedule": "@yearly", "command": "x"}
         await self.client.post("/api/v1/jobs", json=document | fields)
         run = (await self.post(f"jobs/{job}/trigger"))["id"]
-        self.door.begin(run)
+        self.api_node.begin(run)
         return run
 
     def end(self, run, line, **fields):
-        started_us = self.door.store.view.execution(run).attempt_started_us
+        started_us = self.api_node.store.view.execution(run).attempt_started_us
         self.logs.append(LogId(run, 1), encode_text(line.encode(), started_us, Stream.STDOUT) + END)
         report = AttemptReport(log=LogSummary(size_bytes=len(line)), cause_line=line)
         result = {
@@ -48,8 +48,8 @@ class Node:
         }
         times = {"started_us": started_us, "finished_us": started_us}
         attempt = AttemptResult(execution_id=run, attempt=1, **times, **result | fields)
-        self.door.store.apply(RecordExecutions(results=(attempt,)))
-        assert self.door.history.wait_for(self.door.store.index, 60)
+        self.api_node.store.apply(RecordExecutions(results=(attempt,)))
+        assert self.api_node.history.wait_for(self.api_node.store.index, 60)
         return run
 
     async def run(self, line=LEAK, job="shop/load", **fields):
@@ -61,17 +61,17 @@ class Node:
 
     def rows(self, run=""):
         """Return the text of all rows in the history that mention a run."""
-        assert self.door.history.wait_for(self.door.store.index, 60)
+        assert self.api_node.history.wait_for(self.api_node.store.index, 60)
         tables = [table.name for table in STORED if not (run and table.name == "audit")]
-        with self.door.history.cursor() as db:
+        with self.api_node.history.cursor() as db:
             results = [db.execute(f"SELECT r::VARCHAR FROM {name} r").fetchall() for name in tables]
         return "\n".join(text for rows in results for (text,) in rows if run in text)
 
     def state(self):
-        return b"".join(encode_state(self.door.replica._state)).decode()
+        return b"".join(encode_state(self.api_node.replica._state)).decode()
 
     def open_incident(self, run, cause):
-        job = self.door.store.view.job("shop/load").id
+        job = self.api_node.store.view.job("shop/load").id
         affected = {job: AffectedJob(fire_us=1, joined_us=1, cause=cause, execution_id=run)}
         incident = Incident(
             id="inc_1",
@@ -79,11 +79,11 @@ class Node:
             kind=AlertKind.FAILED,
             title="load failed",
             cause=cause,
-            opened_us=self.door.clock.now_us(),
+            opened_us=self.api_node.clock.now_us(),
             last_us=1,
             execution_id=run,
             affected=affected,
         )
-        self.door.store.apply(
-            RecordIncidents(epoch=self.door.store.view.epoch, incidents=(incident,))
+        self.api_node.store.apply(
+            RecordIncidents(epoch=self.api_node.store.view.epoch, incidents=(incident,))
         )

@@ -18,7 +18,7 @@ from engine.proof.record import BLOCK
 from engine.state.messages.audit import Attempt, NoteAttempts
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.merkle import is_consistent, is_included
 
 ROOT = bearer(ADMIN)
@@ -27,8 +27,8 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 
 
 @pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -45,7 +45,7 @@ async def verified(client: httpx.AsyncClient) -> Checker:
 
 
 async def test_job_edit_is_recorded_with_its_user_and_changes(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ROOT)).json()["data"]["id"]
@@ -68,9 +68,9 @@ async def test_job_edit_is_recorded_with_its_user_and_changes(
 
 
 async def test_denied_requests_and_secret_use_are_recorded(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ROOT)).json()["data"]["id"]
     eve = await issue_key(client, "eve", ["viewer"], "default")
     dev = await issue_key(client, "dev", ["developer"], "other")
@@ -78,8 +78,8 @@ async def test_denied_requests_and_secret_use_are_recorded(
     assert (await client.post(f"/api/v1/jobs/{job}/trigger", headers=dev)).status_code == 404
     for _ in range(3):
         assert (await client.get("/api/v1/jobs", headers=bearer("guessed"))).status_code == 401
-    door.keyring.on_open("secret/default/api.value")
-    await door.attempts.flush()
+    api_node.keyring.on_open("secret/default/api.value")
+    await api_node.attempts.flush()
     summaries = {
         (
             record["action"],
@@ -96,7 +96,7 @@ async def test_denied_requests_and_secret_use_are_recorded(
 
 
 async def test_namespace_auditor_sees_only_that_namespaces_records(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     for namespace in ("red", "blue"):
@@ -119,20 +119,20 @@ async def test_namespace_auditor_sees_only_that_namespaces_records(
     assert (await client.post("/api/v1/holds", json=hold, headers=red)).status_code == 403
 
 
-async def test_heads_are_signed_and_proofs_verify(pair: tuple[Door, httpx.AsyncClient]) -> None:
-    door, client = pair
+async def test_heads_are_signed_and_proofs_verify(pair: tuple[ApiNode, httpx.AsyncClient]) -> None:
+    api_node, client = pair
     await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
     (record,) = await records(client)
-    watch = door.audit_verifier
+    watch = api_node.audit_verifier
     await watch.verify()
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     state = (await client.get(f"{AUDIT}/head", headers=ROOT)).json()["data"]
     assert (state["size"], state["head"]["size"]) == (2, 1)
     checker = await verified(client)
     assert (checker.errors, checker.signed) == ([], 1)
     assert [*checker.keys.values()] == [state["head"]["fingerprint"]]
     await watch.verify()
-    assert door.store.view.audit_head.size == 1, "a head alone is nothing to sign"  # type: ignore[union-attr]  # there is one
+    assert api_node.store.view.audit_head.size == 1, "a head alone is nothing to sign"  # type: ignore[union-attr]  # there is one
     params = {"record": str(record["id"])}
     proof = (await client.get(f"{AUDIT}/inclusion", params=params, headers=ROOT)).json()["data"]
     root, path = bytes.fromhex(proof["root"]), [*map(bytes.fromhex, proof["path"])]
@@ -145,8 +145,8 @@ async def test_heads_are_signed_and_proofs_verify(pair: tuple[Door, httpx.AsyncC
 
 
 @pytest.mark.slow
-async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.AsyncClient]) -> None:
-    door, client = pair
+async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[ApiNode, httpx.AsyncClient]) -> None:
+    api_node, client = pair
 
     async def status() -> dict[str, Any]:
         response = await client.get(f"{AUDIT}/status", headers=ROOT)
@@ -159,14 +159,14 @@ async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.Async
     await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
     (record,) = await records(client)
     assert (await status())["verified"] is None
-    await door.audit_verifier.verify()
+    await api_node.audit_verifier.verify()
     assert (await status())["verified"] is True
     assert (await resolve()).status_code == 409
-    with door.history.cursor() as db:
+    with api_node.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'eve' WHERE actor = 'root'")
         assert f"record {record['id']} was changed" in (await status())["reason"]
         db.execute("UPDATE audit SET actor = 'root' WHERE actor = 'eve'")
-    await door.audit_verifier.verify()
+    await api_node.audit_verifier.verify()
     assert (await status())["verified"] is False
     for wrong in ({"reason": " "}, {"restart_signing": "yes"}, {"more": 1}):
         assert (await resolve(**wrong)).status_code == 400
@@ -180,13 +180,13 @@ async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.Async
 
 @pytest.mark.slow
 async def test_tampering_with_an_old_record_fails_the_compliance_control(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     attempt = Attempt(action="call", actor="eve", first_us=1, last_us=1, salt=new_salt())
-    door.store.apply(NoteAttempts(attempts=(attempt,) * BLOCK))
-    assert door.history.wait_for(door.store.index, 60)
-    watch = door.audit_verifier
+    api_node.store.apply(NoteAttempts(attempts=(attempt,) * BLOCK))
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    watch = api_node.audit_verifier
     await watch.verify()
 
     async def recorded() -> dict[str, str]:
@@ -194,7 +194,7 @@ async def test_tampering_with_an_old_record_fails_the_compliance_control(
         return next(control for control in report["controls"] if control["control_id"] == "10.3.4")  # type: ignore[no-any-return]  # JSON
 
     assert (await recorded())["status"] == "passed"
-    with door.history.cursor() as db:
+    with api_node.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'ann' WHERE raft_pos = 7")
     await watch.verify()
     control = await recorded()
@@ -203,9 +203,9 @@ async def test_tampering_with_an_old_record_fails_the_compliance_control(
 
 
 async def test_audit_log_still_verifies_after_a_user_is_erased(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     created = await client.post(
         "/api/v1/users", json={"name": "ann", "title": "Ann Lee"}, headers=ROOT
     )
@@ -213,8 +213,8 @@ async def test_audit_log_still_verifies_after_a_user_is_erased(
     ann = await issue_key(client, "ann", ["admin"])
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ann)).json()["data"]["id"]
     await client.post("/api/v1/pauses", json={"scope": "all", "for": "1h"}, headers=ann)
-    assert door.history.wait_for(door.store.index, 60)
-    await door.audit_verifier.verify()
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    await api_node.audit_verifier.verify()
 
     async def erase(name: str) -> httpx.Response:
         return await client.post(f"{AUDIT}/erase", json={"person": name}, headers=ROOT)
@@ -231,8 +231,8 @@ async def test_audit_log_still_verifies_after_a_user_is_erased(
         "updated_by"
     ] == person
     assert {record["user_id"] for record in await records(client)} == {"root", person}
-    assert door.history.wait_for(door.store.index, 60)
-    with door.history.cursor() as db:
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    with api_node.history.cursor() as db:
         tables = ("audit", "job_versions", "resource_versions")
         rows = [
             db.execute(f"SELECT row_::VARCHAR FROM {table} row_").fetchall() for table in tables
@@ -243,14 +243,14 @@ async def test_audit_log_still_verifies_after_a_user_is_erased(
     checker = await verified(client)
     assert checker.errors == []
     assert checker.erased > 3
-    assert isinstance(door.store.view.audit_head, AuditHead)
+    assert isinstance(api_node.store.view.audit_head, AuditHead)
 
 
 @pytest.mark.slow
 async def test_erasure_also_removes_the_name_from_other_resources(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
+    api_node, client = pair
 
     async def send(method: str, path: str, body: object = None, **who: str) -> httpx.Response:
         return await client.request(method, f"/api/v1/{path}", json=body, headers=who or ROOT)
@@ -275,24 +275,24 @@ async def test_erasure_also_removes_the_name_from_other_resources(
     assert (await send("GET", "users/zoe", **eve)).status_code == 403
     assert (await send("POST", "auth/logout", **session)).is_success
     assert (await send("GET", "jobs", **session)).status_code == 401
-    await door.attempts.flush()
+    await api_node.attempts.flush()
     assert (await send("DELETE", "users/zoe")).is_success
     person = (await send("POST", "audit/erase", {"person": "zoe"})).json()["data"]["person"]
     assert (await send("GET", "queries/hers")).json()["data"]["owner"] == person
     assert (await send("GET", "exceptions/e")).json()["data"]["owner"] == person
-    state = door.replica._state
+    state = api_node.replica._state
     assert b"zoe" not in b"".join(
         encode_state(replace(state, erased={}, erasure_scopes={}, requests={}))
     )
-    assert door.history.wait_for(door.store.index, 60)
-    with door.history.cursor() as db:
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    with api_node.history.cursor() as db:
         for table in ("audit", "resource_versions"):
             rows = db.execute(f"SELECT row_::VARCHAR FROM {table} row_").fetchall()
             assert [text for (text,) in rows if "zoe" in text] == []
     assert (await verified(client)).errors == []
 
 
-async def test_invalid_requests_are_rejected(pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_invalid_requests_are_rejected(pair: tuple[ApiNode, httpx.AsyncClient]) -> None:
     _, client = pair
     for path in (
         "/export?format=xml",

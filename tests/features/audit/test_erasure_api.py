@@ -24,7 +24,7 @@ from engine.model.erasure import IDENTIFIERS, OUTPUT, names_people
 from engine.proof.check import Checker, check
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 from tests.kit.history_hash import content_hash
 
 NAME = "zoenna"  # too long to occur in a random salt by chance
@@ -34,8 +34,8 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 @pytest.fixture
 async def node(tmp_path):
     config = config_with_auth(str(tmp_path))
-    async with scratch_door(tmp_path, config, SystemClock()) as (door, client):
-        door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
+    async with scratch_api_node(tmp_path, config, SystemClock()) as (api_node, client):
+        api_node.history.set_jobs_source(CurrentJobs(api_node.store.view, api_node.clock))
 
         async def send(method, path, body=None, token=ADMIN, status=None):
             url = f"/api/v1/{path}"
@@ -43,7 +43,7 @@ async def node(tmp_path):
             assert response.status_code == status if status else response.is_success, response.text
             return response.json().get("data") if response.content else None
 
-        yield door, client, send
+        yield api_node, client, send
 
 
 def workflow(*approvers):
@@ -75,8 +75,8 @@ def add_row_to_every_table(db):
 
 @pytest.mark.slow
 async def test_erased_name_is_removed_everywhere(node, tmp_path):
-    door, client, send = node
-    history, view = door.history, door.store.view
+    api_node, client, send = node
+    history, view = api_node.history, api_node.store.view
     await send("POST", "users", {"name": NAME, "roles": ["admin"], "email": f"{NAME}@example.com"})
     await send("PUT", f"users/{NAME}/-/password", {"password": "some long words"})
     login = await send("POST", "auth/login", {"user": NAME, "password": "some long words"})
@@ -96,8 +96,8 @@ async def test_erased_name_is_removed_everywhere(node, tmp_path):
 
     with history.exclusive_transaction() as db:
         add_row_to_every_table(db)
-    assert history.wait_for(door.store.index, 60)
-    door.export()
+    assert history.wait_for(api_node.store.index, 60)
+    api_node.export()
     exporter = history._exporter
     exporter._index = 0
     exporter.run_once()
@@ -105,14 +105,14 @@ async def test_erased_name_is_removed_everywhere(node, tmp_path):
         "old",
         history,
         leads=lambda: True,
-        clock=door.clock,
+        clock=api_node.clock,
         settled=ClockStability(tmp_path / "settled.json"),
         ended=threading.Event(),
     )
     (tmp_path / "cold").mkdir()
     depot.storage = Storage(StorageLocation(path=str(tmp_path / "cold")), tmp_path)
     history.cold_storage.fetch = lambda _, name, path: depot.fetch(name, path)
-    await asyncio.to_thread(depot.move, door.clock.now_us() - 2 * DAY_US)
+    await asyncio.to_thread(depot.move, api_node.clock.now_us() - 2 * DAY_US)
     for name, text in (("hers", f"approvers:\n- {NAME}\n"), ("other", f"name: {NAME}y")):
         doc = Doc({"text": Text(text)})
         draft = DraftFile(tmp_path / "drafts" / f"{name}.yjs", name)
@@ -141,7 +141,7 @@ async def test_erased_name_is_removed_everywhere(node, tmp_path):
     with duckdb.connect() as db:
         assert mentions(db, files()) == []
     assert [path.name for path in (tmp_path / "drafts").iterdir()] == ["other.yjs"]
-    state = replace(door.replica._state, erased={}, erasure_scopes={}, requests={})
+    state = replace(api_node.replica._state, erased={}, erasure_scopes={}, requests={})
     assert NAME.encode() not in b"".join(encode_state(state))
     for form in ("csv", "jsonl", "ocsf", "proof"):
         response = await client.get(f"/api/v1/audit/export?format={form}", headers=bearer(ADMIN))
@@ -150,24 +150,24 @@ async def test_erased_name_is_removed_everywhere(node, tmp_path):
 
 
 async def test_resources_with_the_same_name_are_unchanged(node):
-    door, _, send = node
+    api_node, _, send = node
     webhook = {"url": "http://127.0.0.1:9/backup", "method": "POST", "body": "sort by backup"}
     job = await send("POST", "jobs", JOB | {"webhook": webhook, "tags": {"owner": "backup"}})
     await send("POST", "keys", {"name": "backup", "roles": ["viewer"]})
     await send("POST", "teams", {"name": "backup"})
     await send("POST", "namespaces", {"name": "shop", "owner": "backup"})
-    assert door.history.wait_for(door.store.index, 60)
-    index, resources = door.store.index, door.store.view.resources("namespace")
-    before = content_hash(door.history, index)
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    index, resources = api_node.store.index, api_node.store.view.resources("namespace")
+    before = content_hash(api_node.history, index)
     await send("POST", "audit/erase", {"person": "backup"})
     assert await send("GET", f"jobs/{job['id']}") == job
-    assert door.store.view.resources("namespace") == resources
-    assert content_hash(door.history, index) == before
+    assert api_node.store.view.resources("namespace") == resources
+    assert content_hash(api_node.history, index) == before
 
 
 @pytest.mark.slow
 async def test_holds_and_other_peoples_grants_remain_auditable(node):
-    door, client, send = node
+    api_node, client, send = node
     documents = [
         {"kind": "user", "name": NAME, "title": "Her Full Name"},
         {"kind": "user", "name": "bob", "roles": ["viewer"]},
@@ -179,7 +179,7 @@ async def test_holds_and_other_peoples_grants_remain_auditable(node):
     for path in ("teams/ops", "keys/her-ci", f"users/{NAME}", "users/bob"):
         await send("DELETE", path)
     await send("POST", "audit/erase", {"person": NAME}, status=409)
-    await door.attempts.flush()
+    await api_node.attempts.flush()
     (refusal,) = (await send("GET", "audit?action=erase_person"))["records"]
     assert (refusal["user_id"], refusal["error"]) == ("root", "CONFLICT")
     await send("DELETE", "holds/case")
@@ -207,16 +207,16 @@ async def test_holds_and_other_peoples_grants_remain_auditable(node):
 
 @pytest.mark.slow
 async def test_an_erasure_of_an_earlier_release_is_unknown_until_it_is_accepted(node):
-    door, _, send = node
+    api_node, _, send = node
     await send("POST", "users", {"name": NAME})
     await send("DELETE", f"users/{NAME}")
     await send("POST", "audit/erase", {"person": NAME})
-    with door.history.cursor() as db:  # as that release wrote it, before hashing
+    with api_node.history.cursor() as db:  # as that release wrote it, before hashing
         db.execute(
             "UPDATE audit SET detail = json_object('value', detail->>'value') "
             "WHERE action = 'erase_person'"
         )
-    await door.audit_verifier.verify()
+    await api_node.audit_verifier.verify()
     assert (await send("GET", "audit/status"))["verified"] is None
     body = {"reason": "reviewed", "accept_old_erasures": True}
     assert (await send("POST", "audit/resolve", body))["verified"] is True

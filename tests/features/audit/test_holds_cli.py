@@ -5,7 +5,7 @@ from __future__ import annotations
 JOB = "name: export\nschedule: '@daily'\nwebhook: {url: 'http://127.0.0.1:9/'}\n"
 
 
-def test_set_and_list_show_the_protected_runs(run, served_door):
+def test_set_and_list_show_the_protected_runs(run, served_api_node):
     refused = run("hold", "set", "case", "--job", "export")
     assert refused.exit_code != 0
     assert "nothing matches the job 'export'" in refused.output
@@ -13,9 +13,9 @@ def test_set_and_list_show_the_protected_runs(run, served_door):
     assert created.exit_code == 0, created.output
     triggered = run("job", "trigger", "default/export")
     assert triggered.exit_code == 0, triggered.output
-    (execution,) = served_door.store.view.open_executions()
-    served_door.begin(execution.id)
-    served_door.finish(execution.id)
+    (execution,) = served_api_node.store.view.open_executions()
+    served_api_node.begin(execution.id)
+    served_api_node.finish(execution.id)
     assert "case protects 1 run\n" in run("hold", "set", "case", "--job", "export").output
     head, row = run("hold", "list").output.splitlines()
     assert head.split()[-3:] == ["STATE", "RUNS", "UNMATCHED"]

@@ -23,7 +23,7 @@ from engine.state.messages.resources import ApplyResources, Draft
 from tests.features.cold_storage.test_integration import FutureClock, attempts_in, node_with_depot
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 from tests.kit.sizes import sampled
 
 JOB = {"schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -33,8 +33,8 @@ HTTP = {"type": "http", "config": JOB["webhook"]}
 class Cluster:
     """A node whose runs are all past their retention."""
 
-    def __init__(self, door, client):
-        self.door, self.client, self.leader = door, client, FakeLeader(door)
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.leader = api_node, client, FakeLeader(api_node)
 
     async def call(self, method, path, body=None, *, status=None, key=ADMIN):
         response = await self.client.request(
@@ -59,26 +59,26 @@ class Cluster:
     def store_hold(self, name, **body):
         """Store a hold without checking it, as another release would."""
         draft = Draft(kind="hold", namespace="", name=name, body=body)
-        self.door.store.apply(ApplyResources(save=(draft,)))
+        self.api_node.store.apply(ApplyResources(save=(draft,)))
 
     async def prune(self):
         """Apply retention, and return the job names of the remaining runs."""
-        history, index = self.door.history, self.door.store.index
+        history, index = self.api_node.history, self.api_node.store.index
         assert history.wait_for(index, 60)
         await asyncio.to_thread(prune, history, Retention(days=1), index, FutureClock().now_us())
         return self.column("SELECT job_name FROM executions ORDER BY ALL")
 
     def column(self, query):
-        assert self.door.history.wait_for(self.door.store.index, 60)
-        with self.door.history.cursor() as db:
+        assert self.api_node.history.wait_for(self.api_node.store.index, 60)
+        with self.api_node.history.cursor() as db:
             return [value for (value,) in db.execute(query).fetchall()]
 
 
 @pytest.fixture
 async def cluster(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        door.export()  # stops the exporter, because the tests prune by themselves
-        yield Cluster(door, client)
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        api_node.export()  # stops the exporter, because the tests prune by themselves
+        yield Cluster(api_node, client)
 
 
 @pytest.mark.parametrize(
@@ -127,24 +127,25 @@ async def test_a_hold_on_a_workflow_keeps_and_counts_all_its_steps(cluster):
 @pytest.mark.slow
 async def test_cold_storage_keeps_the_steps_of_a_renamed_workflow_that_still_runs(tmp_path):
     async with node_with_depot(tmp_path) as node:
-        cluster = Cluster(node.door, node.client)
+        cluster = Cluster(node.api_node, node.client)
         await create_workflows(cluster, sign={"type": "approval", "config": {"message": "Go?"}})
         await cluster.run("default/outer")
         held = cluster.column("SELECT execution_id FROM attempts")
         await node.run("other")
         await cluster.call("PATCH", "jobs/default/outer", {"name": "renamed"})
         await cluster.hold(jobs=["default/renamed"])
-        node.door.history.node_retention = Retention(days=1)
+        node.api_node.history.node_retention = Retention(days=1)
         await node.depots.move_due_history()
         before = sorted((tmp_path / "depot").rglob("*.parquet"))
         node.clock.ahead_us += DAY_US
-        node.door.store.is_ready = False
+        node.api_node.store.is_ready = False
         await node.depots.move_due_history()
         assert (
-            "legal holds cannot be evaluated" in node.door.history.cold_storage.alarms()[0].message
+            "legal holds cannot be evaluated"
+            in node.api_node.history.cold_storage.alarms()[0].message
         )
         assert sorted((tmp_path / "depot").rglob("*.parquet")) == before
-        node.door.store.is_ready = True
+        node.api_node.store.is_ready = True
         await node.depots.move_due_history()
         retained = attempts_in(tmp_path / "depot", before)
         assert sorted(retained) == sorted(held)
@@ -206,7 +207,7 @@ async def test_a_hold_that_this_release_cannot_read_stops_retention(cluster):
 
 async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(cluster):
     await cluster.run(await cluster.job("shop/export"))
-    history, clock = cluster.door.history, FutureClock()
+    history, clock = cluster.api_node.history, FutureClock()
     history.node_retention = Retention(days=1)
     ClockStability(history.data_dir / "retention.json").check_stable(clock.now_us() - DAY_US)
     exporter, failures = Exporter(history, clock=clock), ItemFailures("history-export")
@@ -219,12 +220,12 @@ async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(clust
         exporter.prune_if_due()
         return history.retention_error
 
-    cluster.door.store.is_ready = False
+    cluster.api_node.store.is_ready = False
     errors = [await asyncio.to_thread(retry) for _ in range(ALARM_FAILURES)]
     assert [bool(error) for error in errors] == [False, False, True]
     assert len(failures.current()) == 1
     assert cluster.column("SELECT job_name FROM executions") == ["export"]
-    cluster.door.store.is_ready = True
+    cluster.api_node.store.is_ready = True
     assert await asyncio.to_thread(retry) == ""
     assert cluster.column("SELECT job_name FROM executions") == []
 
@@ -254,8 +255,8 @@ async def test_erasing_someone_else_does_not_take_a_job_out_of_a_hold(cluster):
     await cluster.job("shop/export")
     nodes = {"call": {"type": "job", "config": {"job": "shop/export"}}}
     await cluster.call("POST", "workflows", {"name": "flow", "nodes": nodes})
-    flow = cluster.door.store.view.job("default/flow")
-    ownerships = cluster.door.gate.writer(OwnershipWrites)
+    flow = cluster.api_node.store.view.job("default/flow")
+    ownerships = cluster.api_node.gate.writer(OwnershipWrites)
     await ownerships.transfer(
         [flow.id], "bob", actor=Caller("ann", FULL_ACCESS), request_id="transfer"
     )
@@ -279,7 +280,7 @@ async def test_a_hold_on_a_person_covers_the_runs_that_they_acted_on(cluster, ac
     elif action != "cancel":
         assert run in cluster.column("SELECT id FROM executions")
         redrive = await cluster.call("POST", "redrives", {"executions": [run]}, key=key)
-        store = cluster.door.store
+        store = cluster.api_node.store
         store.apply(BeginRedrive(epoch=store.view.epoch, id=redrive["id"], runs=(run,)))
         cluster.leader.finish()
     if action == "redrive without context":
@@ -303,14 +304,14 @@ async def test_senders_of_events_and_pings_are_recorded_held_and_erased(cluster,
         key = (await cluster.call("POST", "keys", {"name": name, "roles": ["operator"]}))["secret"]
         await cluster.call("POST", "events", {"id": name, "type": "paid", "data": {}}, key=key)
     await cluster.call("POST", "heartbeats/default/beat/ping", key=key)
-    store = cluster.door.store
+    store = cluster.api_node.store
     (batch,) = store.view.event_batches()
     store.apply(StartBatches(epoch=store.view.epoch, batches=(ReadyBatch(batch.id, 2),)))
     store.apply(
         plan_preparations(store.view, [batch.id], epoch=store.view.epoch, now=store.now_us())
     )
     cluster.leader.finish()
-    await cluster.door.services.attempts.flush()
+    await cluster.api_node.services.attempts.flush()
     audited = cluster.column("SELECT action FROM audit WHERE actor = 'key:b' ORDER BY ALL")
     assert audited == ["ping", "send_events"]
 

@@ -18,16 +18,16 @@ from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import TriggerJob
 from tests.features.audit.command_runs import SECRET, Node
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 from tests.kit.steps import advance
 
 LINE = "locked by max"
 
 
 @pytest.fixture
-def node(door, client, monkeypatch):
+def node(api_node, client, monkeypatch):
     monkeypatch.setattr(output_erasure, "APPLY_S", 300)
-    return Node(door, client)
+    return Node(api_node, client)
 
 
 async def former(node, plural, **document):
@@ -45,8 +45,8 @@ async def erase(node, person="max", **fields):
 
 
 async def apply_in_background(node):
-    for redaction in node.door.store.view.redactions():
-        await node.door.context.get(RedactionApplier).apply(redaction)
+    for redaction in node.api_node.store.view.redactions():
+        await node.api_node.context.get(RedactionApplier).apply(redaction)
 
 
 def has_name(node, run, name="max"):
@@ -74,12 +74,12 @@ async def test_the_default_scope_is_where_the_person_acted_or_had_a_role(node):
     await member_of(node, "role")
     await former(node, "users", name="max", roles=["admin"])
     await former(node, "teams", name="ops", namespaces=["team"], members={"max": "member"})
-    job = node.door.store.view.job("acted/load").id
-    node.door.store.apply(TriggerJob(job_id=job, execution_id="exe_manual"), "max")
+    job = node.api_node.store.view.job("acted/load").id
+    node.api_node.store.apply(TriggerJob(job_id=job, execution_id="exe_manual"), "max")
     refusal = Attempt(
         actor="max", action="x", namespace="refused", code="FORBIDDEN", first_us=1, last_us=1
     )
-    node.door.store.apply(NoteAttempts(attempts=(refusal,)))
+    node.api_node.store.apply(NoteAttempts(attempts=(refusal,)))
 
     preview = await erase(node, dry_run=True)
     assert all(has_name(node, run) for run in runs)
@@ -119,7 +119,7 @@ async def test_held_runs_are_erased_by_a_repeat_after_the_release(node):
     await node.client.delete("/api/v1/holds/case")
     assert (await erase(node))["runs"] == 1
     assert not has_name(node, run)
-    assert not node.door.store.view.erasure_scope("max").has_held_runs
+    assert not node.api_node.store.view.erasure_scope("max").has_held_runs
 
 
 @pytest.mark.parametrize("headers", [{}, {"Idempotency-Key": "once"}])
@@ -174,17 +174,17 @@ async def test_the_finished_step_of_a_running_workflow_is_erased(node):
     }
     await node.post("workflows", {"name": "flow", "namespace": "shop", "nodes": nodes})
     await node.post("jobs/shop/flow/trigger")
-    advance(node.door)
-    (inner,) = [run.id for run in node.door.store.view.open_executions() if run.part]
+    advance(node.api_node)
+    (inner,) = [run.id for run in node.api_node.store.view.open_executions() if run.part]
     node.end(inner, LINE)
-    advance(node.door)
+    advance(node.api_node)
     await member_of(node, "shop")
     assert (await erase(node))["unfinished_runs"] == 2
     assert "max" not in node.log(inner)
 
 
 async def test_a_caller_who_cannot_read_runs_erases_but_sees_no_output(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path)), SystemClock()) as pair:
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path)), SystemClock()) as pair:
         node = Node(*pair)
         node.client.headers.update(bearer(ADMIN))
         await node.run(LINE)
@@ -199,7 +199,7 @@ async def test_a_caller_who_cannot_read_runs_erases_but_sees_no_output(tmp_path)
 
 async def test_below_level_7_a_name_is_erased_everywhere_and_new_requests_are_refused(node):
     run = await node.run(LINE)
-    node.door.store.apply(
+    node.api_node.store.apply(
         RegisterNode(node="old", raft_address="a:1", http_address="", version="0.1.4", level=6)
     )
     for path, body in (
@@ -209,7 +209,7 @@ async def test_below_level_7_a_name_is_erased_everywhere_and_new_requests_are_re
     ):
         assert "all nodes to be upgraded" in await node.post(path, body, 409)
     assert await erase(node) is None
-    await LogMaintenance(node.door.context).maintain()
+    await LogMaintenance(node.api_node.context).maintain()
     assert "max" not in node.log(run)
 
 
@@ -224,12 +224,12 @@ async def test_only_chosen_runs_without_a_hold_change(node):
     request = {"person": "max", "namespaces": ["shop", "zebra"]}
     preview = (await node.post("audit/erase", request | {"dry_run": True}))["output"]
     assert ([job["job"] for job in preview["jobs"]], preview["held_runs"]) == (["shop/load"], 1)
-    assert (node.log(own), node.door.store.view.erased_names()) == (line, {})
+    assert (node.log(own), node.api_node.store.view.erased_names()) == (line, {})
 
     person = (await node.post("audit/erase", request))["person"]
     assert node.log(own) == f"{person} retries: locked by {person} in /srv/{person}, not maximum"
     assert "max" not in node.rows(own).replace("maximum", "")
-    await LogMaintenance(node.door.context).maintain()
-    node.door.history.forget({person: "max"})  # as after a restore
+    await LogMaintenance(node.api_node.context).maintain()
+    node.api_node.history.forget({person: "max"})  # as after a restore
     assert [(node.rows(run), node.log(run)) for run in others] == before
-    assert node.door.store.view.incidents()[0].cause == line
+    assert node.api_node.store.view.incidents()[0].cause == line

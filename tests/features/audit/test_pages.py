@@ -31,13 +31,13 @@ def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, pages: P
     job = create_job(pages, "backup")
     pages.client.jobs.patch(job, {"schedule": "@hourly"})
     create_job(pages, "other")
-    asyncio.run(served.door.audit_verifier.verify())
+    asyncio.run(served.api_node.audit_verifier.verify())
     at = pages.open("audit.audit", audit_on=job, audit_outcome="done")
     assert not at.exception
     assert "- @daily\n+ @hourly" in [block.value for block in at.code]
     assert table_of(at, "audit_records")["User"] == ["anonymous"] * 2
     assert pages.client.audit.show_head()["head"]["fingerprint"] in texts(at)
-    with served.door.history.cursor() as db:
+    with served.api_node.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'eve' WHERE actor = 'anonymous'")
     assert "[Failed] " in texts(at.run())
 
@@ -60,8 +60,8 @@ def test_hold_is_created_and_lifted(
     job = create_job(module_pages, "export", "shop")
     create_job(module_pages, "deploy", "web")
     run = module_pages.client.jobs.trigger(job)["id"]
-    module_node.door.begin(run)
-    module_node.door.finish(run)
+    module_node.api_node.begin(run)
+    module_node.api_node.finish(run)
     at = module_pages.open("audit.audit")
     next(widget for widget in at.text_input if widget.label == "Name").set_value("case-17")
     next(widget for widget in at.text_input if widget.label == "Namespaces").set_value("shop, web")
@@ -72,7 +72,7 @@ def test_hold_is_created_and_lifted(
         raise NotReady("the history is behind")
 
     with monkeypatch.context() as patch:
-        patch.setattr(module_node.door.holds, "_resolver", behind)
+        patch.setattr(module_node.api_node.holds, "_resolver", behind)
         assert "unknown number of runs: the history is behind" in unescaped_texts(at.run())
     press(at, "Lift now")
     assert module_pages.client.holds.list() == []
@@ -85,9 +85,9 @@ def test_a_hold_that_matches_nothing_is_described() -> None:
 
 def test_denials_show_their_reason(module_node: ServedNode, module_pages: Pages) -> None:
     create_job(module_pages, "allowed")
-    now = module_node.door.store.now_us()
+    now = module_node.api_node.store.now_us()
     denial = Attempt(action="delete_job", first_us=now, last_us=now, code="*no*", times=3)
-    module_node.door.store.apply(NoteAttempts(attempts=(denial,)))
+    module_node.api_node.store.apply(NoteAttempts(attempts=(denial,)))
     at = module_pages.open("audit.audit", audit_outcome="refused")
     assert table_of(at, "audit_records").texts("Action")[0][1] == "refused: *no* (3 times)"
     assert r"\*no\*" in texts(at)

@@ -25,8 +25,8 @@ from tests.kit.steps import advance
 
 
 @pytest.fixture
-def node(door, client):
-    return Node(door, client)
+def node(api_node, client):
+    return Node(api_node, client)
 
 
 @pytest.mark.main_path
@@ -41,7 +41,7 @@ async def test_a_text_is_previewed_and_then_leaves_everything_but_the_audit_reco
     assert (node.rows(), node.log(run)) == (before, LEAK)
 
     entries = []
-    node.door.store.subscribe(entries.append)
+    node.api_node.store.subscribe(entries.append)
     assert await node.redact(jobs=["shop/load"]) == preview
     assert (node.log(run), node.log(clean)) == (example, "all is well")
     # The masked cause would have kept most of the text, as hunter<n>horse.
@@ -76,7 +76,7 @@ async def test_the_outputs_that_a_dependent_would_receive_are_redacted(node):
 
 async def test_the_request_that_was_built_from_an_output_is_redacted(node):
     run = await node.run()
-    with node.door.history.exclusive_transaction() as db:
+    with node.api_node.history.exclusive_transaction() as db:
         db.execute("UPDATE executions SET url = ?", [f"https://example.com/?key={SECRET}"])
         db.execute(
             "INSERT INTO replay_changes BY NAME SELECT raft_index, raft_pos, recorded_at, "
@@ -99,11 +99,11 @@ async def test_the_workflow_run_that_quotes_a_step_is_redacted_with_it(node):
     await node.post("workflows", {"name": "flow", "namespace": "shop", "nodes": {"a": step}})
     for selection in ("jobs", "runs"):
         flow = (await node.post("jobs/shop/flow/trigger"))["id"]
-        advance(node.door)
-        (inner,) = [run.id for run in node.door.store.view.open_executions() if run.part]
+        advance(node.api_node)
+        (inner,) = [run.id for run in node.api_node.store.view.open_executions() if run.part]
         node.end(inner, LEAK)
-        advance(node.door)
-        assert node.door.store.view.execution(flow) is None
+        advance(node.api_node)
+        assert node.api_node.store.view.execution(flow) is None
         chosen = {"jobs": ["shop/load"]} if selection == "jobs" else {"runs": [flow]}
         assert (await node.redact(**chosen))["runs"] == 2
         assert "hunter" not in node.rows() + node.state() + node.log(inner)
@@ -115,12 +115,12 @@ async def test_a_log_that_arrives_later_is_redacted(node):
     node.logs.delete(piece.log)
     assert (await node.redact(runs=[run]))["unread_logs"] == 1
     node.logs.receive(piece)
-    await node.door.context.get(RedactionApplier).apply(*node.door.store.view.redactions())
+    await node.api_node.context.get(RedactionApplier).apply(*node.api_node.store.view.redactions())
     assert SECRET not in node.log(run)
 
 
 async def test_runs_that_are_only_in_cold_storage_are_redacted(node, tmp_path):
-    run, context, history = await node.run(), node.door.context, node.door.history
+    run, context, history = await node.run(), node.api_node.context, node.api_node.history
     storage = Storage(StorageLocation(path=str(tmp_path / "cold")), tmp_path)
     depot = Depot(
         "old",
@@ -181,6 +181,6 @@ async def test_too_many_runs_are_refused(node, monkeypatch):
 async def test_a_running_run_is_left_out_until_it_has_ended(node):
     run = await node.start()
     assert (await node.redact(jobs=["shop/load"]))["unfinished_runs"] == 1
-    assert node.door.store.view.redactions() == ()
+    assert node.api_node.store.view.redactions() == ()
     node.end(run, LEAK)
     assert (await node.redact(jobs=["shop/load"]))["runs"] == 1

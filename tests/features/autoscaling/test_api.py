@@ -6,7 +6,7 @@ import httpx
 import pytest
 
 from app.features.autoscaling.decisions import ScaleDecider
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.sizes import sampled
 
 HOUR_US = 3_600_000_000
@@ -15,19 +15,19 @@ SCALER = {"name": "workers", "namespace": "etl", "price": 0.5}
 
 
 async def make_jobs(
-    door: Door,
+    api_node: ApiNode,
     client: httpx.AsyncClient,
     *names: str,
     until_us: int = 0,
     took_us: int = 600_000_000,
 ) -> None:
     """Create hourly jobs with four days of runs, the last an hour before `until_us`."""
-    now = until_us or door.clock.now_us() // HOUR_US * HOUR_US
+    now = until_us or api_node.clock.now_us() // HOUR_US * HOUR_US
     for name in names:
         document = JOB | {"name": name, "enabled": True}
         created = (await client.post("/api/v1/jobs", json=document)).json()["data"]
-        assert door.history.wait_for(door.store.index, 60)
-        with door.history.cursor() as db:
+        assert api_node.history.wait_for(api_node.store.index, 60)
+        with api_node.history.cursor() as db:
             db.execute(
                 "INSERT INTO executions BY NAME "
                 "SELECT 'exe_' || $job || due AS id, $job AS job_id, 'success' AS status, "
@@ -46,9 +46,9 @@ async def make_jobs(
 
 
 async def test_capacity_plan_uses_due_runs_and_their_past_durations(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await make_jobs(door, client, "load", "clean")
+    await make_jobs(api_node, client, "load", "clean")
     await client.post("/api/v1/scalers", json=SCALER)
     plan = (await client.get("/api/v1/capacity/plan?scaler=etl/workers")).json()["data"]
     assert (plan["jobs"], plan["unlearned"], plan["most"]) == (2, 0, 2)
@@ -61,10 +61,12 @@ async def test_capacity_plan_uses_due_runs_and_their_past_durations(
     assert (empty_plan["jobs"], empty_plan["most"]) == (0, 0)
 
 
-async def add_first_run(door: Door, client: httpx.AsyncClient, job: str, ended_us: int) -> None:
+async def add_first_run(
+    api_node: ApiNode, client: httpx.AsyncClient, job: str, ended_us: int
+) -> None:
     """Record a run of 20 ms for a job in the namespace `etl`."""
     job_id = (await client.get(f"/api/v1/jobs/etl%2F{job}")).json()["data"]["id"]
-    with door.history.cursor() as db:
+    with api_node.history.cursor() as db:
         db.execute(
             "INSERT INTO executions BY NAME SELECT 'exe_first' AS id, $job AS job_id, "
             "'success' AS status, 'schedule' AS trigger, 20 AS duration_ms, "
@@ -76,12 +78,12 @@ async def add_first_run(door: Door, client: httpx.AsyncClient, job: str, ended_u
 
 @pytest.mark.slow
 async def test_a_new_job_is_planned_from_its_runs_of_the_current_hour(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await make_jobs(door, client, "load")
+    await make_jobs(api_node, client, "load")
     await client.post("/api/v1/jobs", json=JOB | {"name": "ping", "enabled": True})
     assert (await client.get("/api/v1/capacity/plan")).json()["data"]["unlearned"] == 1
-    await add_first_run(door, client, "ping", door.clock.now_us() - 1)
+    await add_first_run(api_node, client, "ping", api_node.clock.now_us() - 1)
     plan = (await client.get("/api/v1/capacity/plan")).json()["data"]
     minutes = {job["job_name"]: job["busy_minutes"] for job in plan["hours"][3]["jobs"]}
     assert (plan["unlearned"], minutes) == (0, {"load": 10, "ping": 0})
@@ -89,25 +91,25 @@ async def test_a_new_job_is_planned_from_its_runs_of_the_current_hour(
 
 @pytest.mark.slow
 async def test_an_autoscaler_plans_again_only_after_a_new_job_has_run(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB | {"name": "ping", "enabled": True})
     await client.post("/api/v1/scalers", json=SCALER)
-    (scaler,) = door.store.view.resources("scaler")
-    decider = ScaleDecider(door.store.view, door.history)
-    hour_us, minute_us = door.clock.now_us() // HOUR_US * HOUR_US, HOUR_US // 60
+    (scaler,) = api_node.store.view.resources("scaler")
+    decider = ScaleDecider(api_node.store.view, api_node.history)
+    hour_us, minute_us = api_node.clock.now_us() // HOUR_US * HOUR_US, HOUR_US // 60
     first = decider.forecast(scaler, hour_us)
     assert first.jobs_without_history
     assert decider.forecast(scaler, hour_us + minute_us) is first
-    await add_first_run(door, client, "ping", hour_us + minute_us + 1)
+    await add_first_run(api_node, client, "ping", hour_us + minute_us + 1)
     assert not decider.forecast(scaler, hour_us + 2 * minute_us).jobs_without_history
 
 
 @pytest.mark.slow
 async def test_job_that_forbids_overlap_needs_one_worker(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await make_jobs(door, client, "load")
+    await make_jobs(api_node, client, "load")
     for overlap, workers in (("forbid", 1), ("allow", 10)):
         change = {"schedule": "* * * * *", "concurrency": overlap}
         assert (await client.patch("/api/v1/jobs/etl%2Fload", json=change)).is_success
@@ -116,9 +118,11 @@ async def test_job_that_forbids_overlap_needs_one_worker(
 
 
 @pytest.mark.slow
-async def test_workers_are_kept_during_the_cooldown(door: Door, client: httpx.AsyncClient) -> None:
-    a_minute_ago = door.clock.now_us() - 60_000_000
-    await make_jobs(door, client, "load", until_us=a_minute_ago + HOUR_US, took_us=30_000_000)
+async def test_workers_are_kept_during_the_cooldown(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
+    a_minute_ago = api_node.clock.now_us() - 60_000_000
+    await make_jobs(api_node, client, "load", until_us=a_minute_ago + HOUR_US, took_us=30_000_000)
     await client.patch("/api/v1/jobs/etl%2Fload", json={"schedule": "@manually"})
     for cooldown, workers in (("5m", 1), ("0s", 0)):
         document = SCALER | {"name": f"w{workers}", "strategy": "reactive", "cooldown": cooldown}
@@ -129,9 +133,9 @@ async def test_workers_are_kept_during_the_cooldown(door: Door, client: httpx.As
 
 @pytest.mark.slow
 async def test_backtest_compares_planned_and_reactive_scaling(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await make_jobs(door, client, "load")
+    await make_jobs(api_node, client, "load")
     backtest = (await client.get("/api/v1/capacity/backtest")).json()["data"]
     assert backtest["runs"] == 24 * len(backtest["days"]) > 0
     assert backtest["planned"]["worker_hours"] < backtest["reactive"]["worker_hours"]

@@ -14,9 +14,9 @@ import pytest
 from app.config.load import Config, load_config
 from app.features.autoscaling.lifespan import serve_keda
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
-from tests.kit.door import Door, scratch_door
 
 SCALER = {"name": "workers", "namespace": "etl", "min_workers": 3}
 
@@ -38,9 +38,9 @@ NAMED = text(1, "workers")
 
 
 @contextmanager
-def keda_client(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
+def keda_client(api_node: ApiNode, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
     """Start the node's KEDA listener, and yield a function that calls it."""
-    with serve_keda(door.context), grpc.insecure_channel(address) as channel:
+    with serve_keda(api_node.context), grpc.insecure_channel(address) as channel:
 
         def ask(method: str, message: bytes) -> bytes:
             call = channel.unary_unary(f"/externalscaler.ExternalScaler/{method}")
@@ -64,12 +64,15 @@ def config_with_listener(folder: Path, address: str, *, is_guarded: bool = False
 
 async def test_keda_receives_the_worker_count(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
-    async with scratch_door(tmp_path, config_with_listener(tmp_path, address)) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_listener(tmp_path, address)) as (
+        api_node,
+        client,
+    ):
         await client.post("/api/v1/scalers", json=SCALER)
         reference = trigger(scalerAddress=address, scaler="etl/workers")
 
         def talk() -> None:
-            with keda_client(door, address) as call:
+            with keda_client(api_node, address) as call:
                 assert call("IsActive", reference) == b"\x08\x01"
                 spec = text(1, NAMED + b"\x10\x01" + b"\x19" + ONE)
                 assert call("GetMetricSpec", reference) == spec
@@ -94,8 +97,8 @@ async def test_a_renewed_certificate_is_served_and_a_lagging_node_refuses(tmp_pa
     cert, key = authorities[0].issue("node")
     server = {"keda": {"address": address}, "http": {"tls": {"cert_file": cert, "key_file": key}}}
     config = load_config(None, {"cluster": {"data_dir": tmp_path}, "server": server})
-    async with scratch_door(tmp_path, config) as (door, _):
-        door.is_serving = lambda: False
+    async with scratch_api_node(tmp_path, config) as (api_node, _):
+        api_node.is_serving = lambda: False
 
         def call_trusting(authority: Authority) -> None:
             trust = grpc.ssl_channel_credentials(authority.file.read_bytes())
@@ -104,7 +107,7 @@ async def test_a_renewed_certificate_is_served_and_a_lagging_node_refuses(tmp_pa
                 with pytest.raises(grpc.RpcError, match="this node is not ready"):
                     call(trigger(), timeout=30, wait_for_ready=True)
 
-        with serve_keda(door.context):
+        with serve_keda(api_node.context):
             call_trusting(authorities[0])
             authorities[1].issue("node")
             call_trusting(authorities[1])
@@ -113,7 +116,7 @@ async def test_a_renewed_certificate_is_served_and_a_lagging_node_refuses(tmp_pa
 async def test_key_gives_access_only_to_autoscalers_that_it_may_read(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     config = config_with_listener(tmp_path, address, is_guarded=True)
-    async with scratch_door(tmp_path, config) as (door, client):
+    async with scratch_api_node(tmp_path, config) as (api_node, client):
         root = bearer(ADMIN)
         await client.post("/api/v1/scalers", json=SCALER, headers=root)
         role = {"name": "keda", "permissions": ["scaler:read"]}
@@ -122,7 +125,7 @@ async def test_key_gives_access_only_to_autoscalers_that_it_may_read(tmp_path: P
         web_key = await issue_key(client, "other", ["keda"], "web")
 
         def talk() -> None:
-            with keda_client(door, address) as call:
+            with keda_client(api_node, address) as call:
                 for headers, code in (
                     (etl_key, None),
                     (web_key, grpc.StatusCode.NOT_FOUND),

@@ -13,19 +13,19 @@ from app.features.autoscaling.wiring import decider
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.executions import LoseAttempts, LostAttempt
-from tests.kit.door import Door, open_door, scratch_door
+from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
 from tests.kit.event_receiver import EventReceiver
 
 SCALER = {"name": "workers", "namespace": "etl", "min_workers": 2}
 
 
-def make_applier(door: Door) -> ScaleApplier:
+def make_applier(api_node: ApiNode) -> ScaleApplier:
     """Return the scale applier that the leader runs."""
-    clock = door.store.log_time
+    clock = api_node.store.log_time
     return ScaleApplier(
-        door.store.view,
-        door.context.get(decider),
-        door.clock,
+        api_node.store.view,
+        api_node.context.get(decider),
+        api_node.clock,
         lambda on_results: Worker(
             limits=WorkerLimits(), clock=clock, may_send=lambda: True, on_results=on_results
         ),
@@ -42,10 +42,10 @@ async def wait_for_status(leader: ScaleApplier, key: str, **expected: Any) -> No
 
 async def test_worker_count_is_sent_until_accepted_and_then_on_change(tmp_path: Path) -> None:
     with closing(EventReceiver()) as program:
-        async with open_door(tmp_path) as (door, client):
+        async with open_api_node(tmp_path) as (api_node, client):
             document = SCALER | {"url": f"{program.url}/scale"}
             assert (await client.post("/api/v1/scalers", json=document)).is_success
-            leader, key = make_applier(door), "scaler/etl/workers"
+            leader, key = make_applier(api_node), "scaler/etl/workers"
             program.answer = lambda *_: 403
             await leader.apply_counts()
             await wait_for_status(leader, key, workers=None, fault="HTTP 403")
@@ -67,18 +67,18 @@ async def test_worker_count_is_sent_until_accepted_and_then_on_change(tmp_path: 
 async def test_a_run_that_is_recovered_during_a_decision_still_needs_a_worker(
     tmp_path, monkeypatch
 ):
-    async with scratch_door(tmp_path) as (door, client):
+    async with scratch_api_node(tmp_path) as (api_node, client):
         await client.post("/api/v1/scalers", json={"name": "workers", "namespace": "etl"})
         job = {"name": "load", "namespace": "etl", "schedule": "@manually"}
         await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})
         run = (await client.post("/api/v1/jobs/etl/load/trigger")).json()["data"]["id"]
-        door.begin(run)
-        view, read_history = door.store.view, demand.finished_attempts
+        api_node.begin(run)
+        view, read_history = api_node.store.view, demand.finished_attempts
 
         def lose_the_attempt(*arguments):
-            door.store.apply(LoseAttempts(epoch=view.epoch, attempts=(LostAttempt(run, 1),)))
+            api_node.store.apply(LoseAttempts(epoch=view.epoch, attempts=(LostAttempt(run, 1),)))
             return read_history(*arguments)
 
         monkeypatch.setattr(demand, "finished_attempts", lose_the_attempt)
         scaler = view.resource("scaler/etl/workers")
-        assert door.context.get(decider).decide(scaler, door.clock.now_us()).workers == 1
+        assert api_node.context.get(decider).decide(scaler, api_node.clock.now_us()).workers == 1

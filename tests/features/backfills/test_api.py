@@ -15,7 +15,7 @@ from engine.state.messages.backfills import CancelBackfill
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.executions import Fire, Skip, StartExecutions
 from engine.state.rules import backfills
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.sizes import sampled
 
 MINUTE = 60_000_000
@@ -31,27 +31,31 @@ URL = "/api/v1/jobs/default/each-minute/backfill"
 
 
 @pytest.fixture
-async def first(door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch) -> int:
+async def first(
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+) -> int:
     """The first of ten fire times: the second failed, and the fourth to sixth were missed."""
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
-    start = door.store.view.next_us(job["id"])
+    start = api_node.store.view.next_us(job["id"])
     assert start is not None
     later = start + 10 * MINUTE
-    monkeypatch.setattr(door.clock, "now_us", lambda: later)
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: later)
     fires = [start + MINUTE * number for number in range(10)]
     claims = tuple(Fire(job["id"], 1, fire_us, fire_us + MINUTE) for fire_us in fires)
-    _decide(door, fires=claims[:3])
+    _decide(api_node, fires=claims[:3])
     reason = "missed: 3 fire times while no leader could decide (missed_run_policy ignore)"
-    _decide(door, skips=(Skip(job["id"], 1, fires[3], fires[5], 3, fires[6], reason),))
-    _decide(door, fires=claims[6:])
-    for number, execution in enumerate(door.store.view.open_executions()):
-        door.finish(execution.id, AttemptOutcome.FAILED if number == 1 else AttemptOutcome.SUCCESS)
-    assert door.history.wait_for(door.store.index, 60)
+    _decide(api_node, skips=(Skip(job["id"], 1, fires[3], fires[5], 3, fires[6], reason),))
+    _decide(api_node, fires=claims[6:])
+    for number, execution in enumerate(api_node.store.view.open_executions()):
+        api_node.finish(
+            execution.id, AttemptOutcome.FAILED if number == 1 else AttemptOutcome.SUCCESS
+        )
+    assert api_node.history.wait_for(api_node.store.index, 60)
     return start
 
 
-def _decide(door: Door, **command: Any) -> None:
-    result = door.store.apply(StartExecutions(epoch=door.store.view.epoch, **command))
+def _decide(api_node: ApiNode, **command: Any) -> None:
+    result = api_node.store.apply(StartExecutions(epoch=api_node.store.view.epoch, **command))
     assert isinstance(result, Accepted)
 
 
@@ -73,7 +77,7 @@ async def test_dry_run_lists_the_fire_times_that_would_run(
 
 
 async def test_backfill_runs_the_failed_and_missed_fire_times_once(
-    door: Door, client: httpx.AsyncClient, first: int
+    api_node: ApiNode, client: httpx.AsyncClient, first: int
 ) -> None:
     body = {"from": rfc3339(first), "parallel": 4, "note": "after the outage"}
     response = await client.post(URL, json=body)
@@ -81,14 +85,14 @@ async def test_backfill_runs_the_failed_and_missed_fire_times_once(
     backfill = response.json()["data"]
     assert (backfill["total"], backfill["state"]) == (4, "running")
     commands, _ = plan_backfills(
-        door.store.view, epoch=door.store.view.epoch, now=door.clock.now_us()
+        api_node.store.view, epoch=api_node.store.view.epoch, now=api_node.clock.now_us()
     )
     for command in commands:
-        door.store.apply(command)
-    for execution in door.store.view.open_executions():
-        door.begin(execution.id)
-        door.finish(execution.id)
-    assert door.history.wait_for(door.store.index, 60)
+        api_node.store.apply(command)
+    for execution in api_node.store.view.open_executions():
+        api_node.begin(execution.id)
+        api_node.finish(execution.id)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     done = (await client.get(f"/api/v1/backfills/{backfill['id']}")).json()["data"]
     assert (done["state"], done["succeeded"], done["next"]) == ("done", 4, None)
     runs = (await client.get("/api/v1/executions?limit=50")).json()["data"]["executions"]
@@ -103,7 +107,7 @@ async def test_backfill_runs_the_failed_and_missed_fire_times_once(
 
 
 async def test_idempotency_key_never_starts_a_second_backfill(
-    door: Door,
+    api_node: ApiNode,
     client: httpx.AsyncClient,
     first: int,
     monkeypatch: pytest.MonkeyPatch,
@@ -117,12 +121,12 @@ async def test_idempotency_key_never_starts_a_second_backfill(
 
     identity = (await start("once")).json()["data"]["id"]
     assert (await start("once")).json()["data"]["id"] == identity
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     for number in range(few_remembered_requests):
-        door.store.apply(Barrier(), request_id=f"r{number}")
-    door.store.apply(CancelBackfill(id=identity))
+        api_node.store.apply(Barrier(), request_id=f"r{number}")
+    api_node.store.apply(CancelBackfill(id=identity))
     for number in range(2):
-        door.store.apply(CancelBackfill(id=(await start(f"k{number}")).json()["data"]["id"]))
+        api_node.store.apply(CancelBackfill(id=(await start(f"k{number}")).json()["data"]["id"]))
     repeated = await start("once")
     assert (repeated.status_code, repeated.json()["error"]["code"]) == (409, "CONFLICT")
 

@@ -26,7 +26,7 @@ from engine.raft.pysync import snapshots
 from engine.raft.replica import Replica
 from engine.state.messages.backups import NoteBackup
 from engine.state.messages.executions import TriggerJob
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.history_hash import content_hash
 from tests.kit.modules import plugin
 
@@ -36,32 +36,36 @@ pytestmark = pytest.mark.slow
 class BackupHarness:
     """Leader node with one configured backup."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
-        self.door, self.client = door, client
-        self.raft = door.context.replication.raft
-        vars(door.config.cluster).update(backup_folders=(folder.parent,), data_dir=folder.parent)
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient, folder: Path):
+        self.api_node, self.client = api_node, client
+        self.raft = api_node.context.replication.raft
+        vars(api_node.config.cluster).update(
+            backup_folders=(folder.parent,), data_dir=folder.parent
+        )
         self.backups = BackupWriter(
             "chronos-1",
-            door.store,
-            door.history,
-            door.replica.tail,
-            epoch=lambda: door.store.view.epoch,
+            api_node.store,
+            api_node.history,
+            api_node.replica.tail,
+            epoch=lambda: api_node.store.view.epoch,
             membership=lambda: self.raft.membership,
-            clock=door.clock,
-            egress=door.opener.egress,
+            clock=api_node.clock,
+            egress=api_node.opener.egress,
             copy_state=self.copy_state,
-            modules=door.plugins.files,
+            modules=api_node.plugins.files,
             folder=folder,
             allowed=[folder.parent],
         )
 
     async def copy_state(self, path: Path) -> int:
-        index = self.door.store.index
-        snapshots.write(path, (b"", index - 1, 1), (b"", index, 1), self.door.replica.snapshot())
+        index = self.api_node.store.index
+        snapshots.write(
+            path, (b"", index - 1, 1), (b"", index, 1), self.api_node.replica.snapshot()
+        )
         return index
 
     async def look(self) -> dict[str, Any]:
-        (backup,) = self.door.store.view.resources("backup")
+        (backup,) = self.api_node.store.view.resources("backup")
         await self.backups.write_due(backup)
         response = await self.client.get("/api/v1/backups/night/-/status")
         status: dict[str, Any] = response.json()["data"]
@@ -79,19 +83,19 @@ class BackupHarness:
         assert response.is_success, response.text
 
     async def run(self, name: str) -> None:
-        job = self.door.store.view.job(f"default/{name}")
+        job = self.api_node.store.view.job(f"default/{name}")
         assert job is not None
-        self.door.store.apply(TriggerJob(job_id=job.id, execution_id=f"exe_{name}"))
-        self.door.begin(f"exe_{name}")
-        self.door.finish(f"exe_{name}")
+        self.api_node.store.apply(TriggerJob(job_id=job.id, execution_id=f"exe_{name}"))
+        self.api_node.begin(f"exe_{name}")
+        self.api_node.finish(f"exe_{name}")
 
 
 @asynccontextmanager
 async def node_with_backup(tmp_path: Path, **spec: Any) -> AsyncIterator[BackupHarness]:
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_api_node(tmp_path / "node") as (api_node, client):
         response = await client.post("/api/v1/backups", json={"name": "night", **spec})
         assert response.is_success, response.text
-        yield BackupHarness(door, client, tmp_path / "under-way")
+        yield BackupHarness(api_node, client, tmp_path / "under-way")
 
 
 def jobs_of(data_dir: Path) -> set[str]:
@@ -120,8 +124,8 @@ async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path
         status = await node.look()
         assert (status["state"], status["fault"]) == ("kept", "")
         await node.add("second")
-        between_us = node.door.store.view.now_us
-        digest = node.door.plugins.files.store(plugin())
+        between_us = node.api_node.store.view.now_us
+        digest = node.api_node.plugins.files.store(plugin())
         document = {"name": "own", "module": digest}
         assert (await node.client.post("/api/v1/plugins", json=document)).is_success
         await node.run("second")
@@ -130,9 +134,9 @@ async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path
         status = await node.now()
         metrics = (await node.client.get("/metrics")).text
         assert 'chronos_backup_through_timestamp_seconds{backup="night"} 1.' in metrics
-        upto = node.door.store.view.backup_progress("night").point
-        assert node.door.history.wait_for(upto, 60)
-        expected_hash = content_hash(node.door.history, upto)
+        upto = node.api_node.store.view.backup_progress("night").point
+        assert node.api_node.history.wait_for(upto, 60)
+        expected_hash = content_hash(node.api_node.history, upto)
 
     storage = Storage(StorageLocation(path=str(location)), tmp_path)
 
@@ -168,15 +172,15 @@ async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> N
         assert len(chains(location)) == 1
     storage = Storage(StorageLocation(path=str(location)), tmp_path)
     restored = await asyncio.to_thread(restore, storage, tmp_path / "again")
-    async with open_door(tmp_path / "again") as (door, client):
+    async with open_api_node(tmp_path / "again") as (api_node, client):
         with snapshots.open_snapshot(tmp_path / "again" / "raft" / "raft.snapshot") as (
             _,
             _,
             state,
         ):
-            door.replica.restore(state, restored.entry)
-        door.store.index = restored.entry
-        node = BackupHarness(door, client, tmp_path / "under-way")
+            api_node.replica.restore(state, restored.entry)
+        api_node.store.index = restored.entry
+        node = BackupHarness(api_node, client, tmp_path / "under-way")
         await node.add("second")
         status = await node.look()
         assert (status["state"], len(chains(location))) == ("kept", 2)
@@ -192,14 +196,14 @@ async def test_a_directory_outside_backup_folders_is_rejected(tmp_path: Path) ->
     async with node_with_backup(tmp_path, place="/srv/elsewhere") as node:
         status = await node.look()
         assert "cluster.backup_folders" in status["fault"]
-        (alarm,) = backup_alarms(node.door.store.view, node.door.clock.now_us(), uptime_s=0)
+        (alarm,) = backup_alarms(node.api_node.store.view, node.api_node.clock.now_us(), uptime_s=0)
         assert alarm.message.startswith("backup night is failing")
 
 
 async def test_a_backup_that_hangs_without_an_error_raises_an_alarm(tmp_path, monkeypatch):
     async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
         await node.look()
-        view, now_us = node.door.store.view, node.door.clock.now_us()
+        view, now_us = node.api_node.store.view, node.api_node.clock.now_us()
         later_us = now_us + 2 * STALLED_US
         assert not list(backup_alarms(view, now_us, uptime_s=86_400))
         assert not list(backup_alarms(view, later_us, uptime_s=60))
@@ -232,13 +236,13 @@ async def test_leaders_that_never_finish_a_snapshot_keep_the_backup_current(tmp_
     location = tmp_path / "backups"
     async with node_with_backup(tmp_path, place=str(location)) as node:
         await node.look()
-        store = node.door.store
+        store = node.api_node.store
         recorded = store.view.backup_progress("night")
         for name in ("first", "second"):
             await node.add(name)
             index = store.index
             with pytest.raises(asyncio.CancelledError):
-                await ShortLeadership(node.door, node.client, tmp_path / name).look()
+                await ShortLeadership(node.api_node, node.client, tmp_path / name).look()
             assert store.view.backup_progress("night").through >= index
             # As if that leader had not lived to record its upload.
             store.apply(NoteBackup(epoch=store.view.epoch, backup="night", archived=recorded))
@@ -251,7 +255,7 @@ async def test_a_successor_backs_up_only_after_a_take_over(tmp_path):
     location, take_over = tmp_path / "backups", "/api/v1/backups/night/-/take-over"
     original = Membership(version=1, cluster_id="original", log_id="log")
     async with node_with_backup(tmp_path, place=str(location)) as node:
-        view = node.door.store.view
+        view = node.api_node.store.view
         node.raft.membership = Membership()  # some nodes run an older release
         assert (await node.look())["state"] == "kept"
         await node.add("first")
@@ -262,9 +266,9 @@ async def test_a_successor_backs_up_only_after_a_take_over(tmp_path):
         node.raft.membership = successor = original.successor()
         files = {*location.rglob("*")}
         await node.add("second")
-        node.door.is_held = True
+        node.api_node.is_held = True
         assert (await node.client.post(take_over, json={})).status_code == 409
-        node.door.is_held = False
+        node.api_node.is_held = False
         assert (await node.look())["state"] == "failing"
         assert next(backup_alarms(view, 0, 0)).message.endswith("cluster backup take-over night")
         assert {*location.rglob("*")} == files

@@ -29,7 +29,7 @@ pytestmark = pytest.mark.slow
 async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source, policy):
     monkeypatch.setattr("app.features.backups.writer.INCREMENT_INTERVAL_US", -(10**9))
     async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
-        store, view = node.door.store, node.door.store.view
+        store, view = node.api_node.store, node.api_node.store.view
         for name, fields in (
             ("pay", {"missed_run_policy": policy}),
             ("report", {"dependencies": {"depends_on": ["pay"]}}),
@@ -41,19 +41,19 @@ async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source, p
         pay = view.job("default/pay")
         for run in ("exe_ends", "exe_starts", "exe_waits"):
             store.apply(TriggerJob(job_id=pay.id, execution_id=run))
-        node.door.begin("exe_ends")
+        node.api_node.begin("exe_ends")
         await node.look()
         at_us = view.now_us
         await node.add("mistake")
-        node.door.finish("exe_ends")
-        node.door.begin("exe_starts")
+        node.api_node.finish("exe_ends")
+        node.api_node.begin("exe_starts")
         days = [view.next_us(pay.id) + day * 86_400_000_000 for day in range(5)]
         for day in (0, 1, 3):
             skip = Skip(pay.id, pay.generation, days[2], days[2], 1, days[3], "paused")
             fire = Fire(pay.id, pay.generation, days[day], days[day + 1])
             store.apply(StartExecutions(epoch=view.epoch, skips=(skip,), fires=(fire,)))
             if day:  # the first day's run never ends
-                node.door.finish(view.open_executions(pay.id)[-1].id)
+                node.api_node.finish(view.open_executions(pay.id)[-1].id)
         if source == "next chain":
             monkeypatch.setattr("app.features.backups.writer.CHAIN_AGE_MAX_US", 0)
         await (node.look() if source == "log" else node.now())
@@ -88,7 +88,7 @@ async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source, p
 async def test_earlier_work_that_was_repaired_later_is_done(tmp_path, monkeypatch, source):
     monkeypatch.setattr("app.features.backups.writer.INCREMENT_INTERVAL_US", -(10**9))
     async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
-        store, view = node.door.store, node.door.store.view
+        store, view = node.api_node.store, node.api_node.store.view
         fields = {"schedule": "@every 1s", "retry_policy": {"max_attempts": 1}}
         await node.client.post("/api/v1/jobs", json=job("pay", "http://127.0.0.1:9/", **fields))
         pay = view.job("default/pay")
@@ -97,18 +97,18 @@ async def test_earlier_work_that_was_repaired_later_is_done(tmp_path, monkeypatc
         fire = Fire(pay.id, pay.generation, due_us, due_us + 10**6)
         store.apply(StartExecutions(epoch=view.epoch, fires=(fire,)))
         (scheduled,) = view.open_executions()
-        node.door.finish(scheduled.id, AttemptOutcome.FAILED)
+        node.api_node.finish(scheduled.id, AttemptOutcome.FAILED)
         for run in ("exe_repaired", "exe_left"):
             store.apply(TriggerJob(job_id=pay.id, execution_id=run))
-            node.door.begin(run)
-            node.door.finish(run, AttemptOutcome.FAILED)
+            node.api_node.begin(run)
+            node.api_node.finish(run, AttemptOutcome.FAILED)
         await node.look()
         at_us, index = view.now_us, view.applied_index
         for run in (scheduled.id, "exe_repaired"):
             (await node.client.post(f"/api/v1/executions/{run}/replay")).raise_for_status()
             (repeat,) = view.open_executions()
-            node.door.begin(repeat.id)
-            node.door.finish(repeat.id)
+            node.api_node.begin(repeat.id)
+            node.api_node.finish(repeat.id)
         await (node.look() if source == "log" else node.now())
 
     storage = Storage(StorageLocation(path=str(tmp_path / "backup")), tmp_path)

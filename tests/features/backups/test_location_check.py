@@ -25,12 +25,12 @@ from tests.kit.servers.rclone import KEY, SECRET, RcloneS3
     ],
 )
 async def test_a_backup_is_saved_with_a_warning_about_an_unusable_directory(
-    door, client, tmp_path, monkeypatch, place, warning
+    api_node, client, tmp_path, monkeypatch, place, warning
 ):
     allowed = tmp_path / "allowed"
     allowed.mkdir()
     (allowed / "file").touch()
-    monkeypatch.setitem(vars(door.context.config.cluster), "backup_folders", (allowed,))
+    monkeypatch.setitem(vars(api_node.context.config.cluster), "backup_folders", (allowed,))
     backup = {"name": "night", "place": str(tmp_path / place)}
     response = await client.post("/api/v1/backups", json=backup)
     warnings = response.headers.get("X-Chronos-Warnings", "")

@@ -62,10 +62,10 @@ async def test_a_backup_fails_until_its_share_is_mounted_again(mounted, node, sh
     share.mkdir()
     edit = {"name": "night", "place": str(share), "keep": "7d"}
     assert (await node.client.put("/api/v1/backups/night", json=edit)).is_success
-    restarted = BackupHarness(node.door, node.client, tmp_path / "restarted")
+    restarted = BackupHarness(node.api_node, node.client, tmp_path / "restarted")
     status = await restarted.now()
     assert (status["state"], status["through"]) == ("failing", before["through"])
-    assert "mount it again" in next(backup_alarms(node.door.store.view, 0, 0)).message
+    assert "mount it again" in next(backup_alarms(node.api_node.store.view, 0, 0)).message
     share.rmdir()
     (tmp_path / "away").rename(share)
     assert (await check_recovery(restarted, share))["checked_at"] > before["checked_at"]

@@ -19,7 +19,7 @@ def test_the_form_offers_an_allowed_folder_or_names_the_setting(
     assert "cluster.backup_folders=/mnt/backups" in unescaped_texts(at)
     assert "Create" not in buttons(at)
 
-    settings = vars(served.door.context.config.cluster)
+    settings = vars(served.api_node.context.config.cluster)
     monkeypatch.setitem(settings, "backup_folders", (tmp_path,))
     monkeypatch.setitem(settings, "data_dir", tmp_path / "node")
     assert field(at.run(), "Folder ∗").value == f"{tmp_path}/backup"

@@ -10,14 +10,14 @@ from engine.federation.register import Ballot, Register
 from engine.model.resource import REGION
 from engine.state.messages.regions import NoteRegister
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 
 def test_restored_copy_is_detached_from_the_original_region(tmp_path: Path) -> None:
-    door = Door(tmp_path)
-    door.start()
+    api_node = ApiNode(tmp_path)
+    api_node.start()
     try:
-        view, store = door.store.view, door.store
+        view, store = api_node.store.view, api_node.store
         region = Draft(kind=REGION, namespace="", name="eu", body={"country": "DE"})
         store.apply(ApplyResources(save=(region,)))
         value = Membership(members=(Member(name="eu"), Member(name="us")))
@@ -28,9 +28,9 @@ def test_restored_copy_is_detached_from_the_original_region(tmp_path: Path) -> N
         assert view.register == agreed
 
         before = RestoredPosition(view.applied_index, view.now_us)
-        after = _detach_from_regions(door.replica, before)
+        after = _detach_from_regions(api_node.replica, before)
         assert after.entry == before.entry + 2 == view.applied_index
         assert view.locator.region == ""
         assert view.register == Register()
     finally:
-        door.stop()
+        api_node.stop()

@@ -11,7 +11,7 @@ from app.features.backups.writer import is_snapshot_due
 from engine.model.backup_progress import BackupProgress
 from engine.model.kinds.backup import BackupSpec
 from engine.state.messages.cluster import RegisterNode
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 NIGHTLY = {"place": "/mnt/backups", "daily_at": "02:30", "timezone": "Europe/Berlin"}
 
@@ -43,12 +43,12 @@ def test_a_backup_without_a_time_of_day_takes_a_snapshot_every_hour() -> None:
 
 
 async def test_a_time_of_day_must_be_valid_and_known_to_all_nodes(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     backup = {"name": "night", **NIGHTLY}
     for invalid in ({"daily_at": "25:00"}, {"timezone": "Mars"}, {"every": "6h"}):
         assert (await client.post("/api/v1/backups", json=backup | invalid)).status_code == 400
     old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
     for level, status in ((3, 409), (4, 201)):
-        door.store.apply(RegisterNode(**old, level=level))
+        api_node.store.apply(RegisterNode(**old, level=level))
         assert (await client.post("/api/v1/backups", json=backup)).status_code == status

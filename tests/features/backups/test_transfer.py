@@ -7,16 +7,16 @@ from app.features.backups.pieces import LOG, ROWS, STATE, Piece, chain_name, pac
 from app.features.backups.transfer import verify
 from engine.core.errors import InvalidDocument
 from engine.raft.pysync import snapshots
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 JOB = {"schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
 
 
-def write_snapshot(door, chain):
-    index = door.store.index
-    piece = Piece(STATE, 0, index, door.store.view.now_us)
+def write_snapshot(api_node, chain):
+    index = api_node.store.index
+    piece = Piece(STATE, 0, index, api_node.store.view.now_us)
     last_entries = (b"", index - 1, 1), (b"", index, 1)
-    snapshots.write(chain / piece.name, *last_entries, door.replica.snapshot())
+    snapshots.write(chain / piece.name, *last_entries, api_node.replica.snapshot())
     return piece
 
 
@@ -24,15 +24,15 @@ def write_snapshot(door, chain):
 async def test_a_snapshot_must_equal_the_state_that_replaying_the_log_gives(tmp_path):
     chain = tmp_path / "backup" / chain_name(0)
     chain.mkdir(parents=True)
-    async with scratch_door(tmp_path / "node") as (door, client):
+    async with scratch_api_node(tmp_path / "node") as (api_node, client):
         states = []
         for name in ("first", "second"):
             assert (await client.post("/api/v1/jobs", json=JOB | {"name": name})).is_success
-            states.append(write_snapshot(door, chain))
-        lines = door.replica.tail.after(states[0].upto)
-        assert door.history.wait_for(states[1].upto, 60)
+            states.append(write_snapshot(api_node, chain))
+        lines = api_node.replica.tail.after(states[0].upto)
+        assert api_node.history.wait_for(states[1].upto, 60)
         rows = chain / states[1]._replace(kind=ROWS).name
-        rows.write_bytes(door.history.export_range(0, states[1].upto))
+        rows.write_bytes(api_node.history.export_range(0, states[1].upto))
     log = chain / Piece(LOG, states[0].upto, states[1].upto, states[1].at_us).name
     task = VerifyTask(place=StorageLocation(path=str(chain.parent)), chain=chain.name)
 

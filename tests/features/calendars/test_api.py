@@ -8,7 +8,7 @@ import httpx
 import pytest
 
 from engine.core.clock import from_datetime, to_datetime
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 MUNICH = {"name": "munich", "weekend": ["SAT", "SUN"], "country": "DE", "subdivision": "BY"}
 JOB = {
@@ -22,13 +22,13 @@ JOB = {
 
 
 @pytest.fixture
-def late_december(door: Door, monkeypatch: pytest.MonkeyPatch) -> None:
+def late_december(api_node: ApiNode, monkeypatch: pytest.MonkeyPatch) -> None:
     """Set the clock to Wednesday 2037-12-23 at noon UTC. The 25th and 26th are holidays.
 
     The date is far in the future because log time never goes backwards.
     """
     now = from_datetime(to_datetime(0).replace(year=2037, month=12, day=23, hour=12))
-    monkeypatch.setattr(door.clock, "now_us", lambda: now)
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: now)
 
 
 async def create_calendar_and_job(client: httpx.AsyncClient, **more: Any) -> dict[str, Any]:
@@ -85,9 +85,9 @@ async def test_an_edit_of_the_calendar_moves_its_jobs(client: httpx.AsyncClient)
 
 
 @pytest.mark.usefixtures("late_december")
-async def test_why_endpoint_names_the_holiday(door: Door, client: httpx.AsyncClient) -> None:
+async def test_why_endpoint_names_the_holiday(api_node: ApiNode, client: httpx.AsyncClient) -> None:
     await create_calendar_and_job(client)
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     response = await client.get("/api/v1/jobs/default/daily/why?at=2037-12-25T08:00:00Z")
     data = response.json()["data"]
     assert data["verdict"] == "closed"

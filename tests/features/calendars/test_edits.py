@@ -18,9 +18,9 @@ from engine.state.messages.executions import FiresSkipped
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.schedule import Never
 from engine.timing.zones import find_zone
+from tests.kit.api_node import scratch_api_node
 from tests.kit.calendars import ReferenceCalendar
 from tests.kit.clocks import SetClock
-from tests.kit.door import scratch_door
 from tests.kit.sizes import sampled
 
 BEFORE_FIRST = day_of("2037-06-30")
@@ -33,10 +33,10 @@ def july(day, hour=6):
 class Office:
     """One job and its calendar. `ran` and `missed` list pairs of original time and fire time."""
 
-    def __init__(self, door, client):
-        self.door, self.client, self.view = door, client, door.store.view
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.view = api_node, client, api_node.store.view
         self.ran, self.missed, self.skips, self.keys, self.since = [], [], [], count(), 0
-        door.store.subscribe(
+        api_node.store.subscribe(
             lambda entry: self.skips.extend(e for e in entry.events if type(e) is FiresSkipped)
         )
         self.jump(july(1, 0))
@@ -47,18 +47,18 @@ class Office:
 
     @property
     def now(self):
-        return self.door.clock.now_us()
+        return self.api_node.clock.now_us()
 
     def jump(self, to):
-        self.door.clock.pass_(max(0, to - self.now))
+        self.api_node.clock.pass_(max(0, to - self.now))
 
     def calendar_command(self, *days, spans=()):
         dates = tuple(iso_date(BEFORE_FIRST + day) for day in days)
         calendar = Calendar(name="office", dates=dates, spans=spans)
-        return self.door.gate.writer(CalendarWrites).plan(calendar, "ann")
+        return self.api_node.gate.writer(CalendarWrites).plan(calendar, "ann")
 
     def apply(self, command):
-        assert isinstance(self.door.store.apply(command), Accepted)
+        assert isinstance(self.api_node.store.apply(command), Accepted)
         self.note_skips()
 
     def close(self, *days, spans=()):
@@ -81,7 +81,7 @@ class Office:
         document = self.document = self.document | {"schedule": self.job.spec.schedule} | changes
         if not document["calendar"]:
             document = {key: document[key] for key in document.keys() - {"calendar", "on_closed"}}
-        await self.door.gate.jobs.update(
+        await self.api_node.gate.jobs.update(
             self.job.id, document, actor="ann", request_id=f"r{next(self.keys)}", **options
         )
         self.note_skips()
@@ -105,19 +105,19 @@ class Office:
                 self.ran.append(
                     (run.full_context.original_us or run.scheduled_us, run.scheduled_us)
                 )
-                self.door.finish(run.id)
+                self.api_node.finish(run.id)
         self.jump(end)
 
     def restart(self, at):
-        replica = self.door.replica
-        replica.restore([*replica.snapshot()], self.door.store.index)
+        replica = self.api_node.replica
+        replica.restore([*replica.snapshot()], self.api_node.store.index)
         self.jump(at)
         self.since = at
 
 
 @pytest.fixture
 async def office(tmp_path):
-    async with scratch_door(tmp_path, clock=SetClock()) as pair:
+    async with scratch_api_node(tmp_path, clock=SetClock()) as pair:
         yield Office(*pair)
 
 
@@ -178,7 +178,7 @@ async def test_an_edit_is_refused_if_a_run_started_since_it_was_planned(office):
     await office.create("0 6 30 * *", "next")
     command = office.calendar_command(30)
     office.run_until(july(30))
-    assert office.door.store.apply(command).field == "superseded"
+    assert office.api_node.store.apply(command).field == "superseded"
 
 
 class RandomEdits:

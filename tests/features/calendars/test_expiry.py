@@ -11,7 +11,7 @@ from app.node.health import calendar_alarms
 from engine.core.clock import DAY_US
 from engine.guard.namespace_set import EVERYWHERE
 from engine.model.calendar import day_of
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 JOB = {"name": "a", "schedule": "@daily", "calendar": "c", "webhook": {"url": "http://127.0.0.1:9"}}
 MAY_DAY = "DTSTART;VALUE=DATE:20370501"
@@ -19,8 +19,8 @@ RUNS_OUT = "the calendar c has no holidays after "
 
 
 @pytest.fixture(autouse=True)
-def in_april(door: Door, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(door.clock, "now_us", lambda: day_of("2037-04-15") * DAY_US)
+def in_april(api_node: ApiNode, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: day_of("2037-04-15") * DAY_US)
 
 
 def ics(*bodies: str) -> str:
@@ -34,9 +34,10 @@ async def create(client: httpx.AsyncClient, **fields: Any) -> Any:
     return response.json()["data"]
 
 
-def alarms_on(door: Door, day: str) -> list[str]:
+def alarms_on(api_node: ApiNode, day: str) -> list[str]:
     return [
-        alarm.message for alarm in calendar_alarms(door.gate.view, EVERYWHERE, day_of(day) * DAY_US)
+        alarm.message
+        for alarm in calendar_alarms(api_node.gate.view, EVERYWHERE, day_of(day) * DAY_US)
     ]
 
 
@@ -86,14 +87,14 @@ async def test_ignored_events_are_counted(client: httpx.AsyncClient) -> None:
 
 
 async def test_only_a_calendar_in_use_raises_an_alarm(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await create(client, ics=ics(MAY_DAY))
-    assert not alarms_on(door, "2037-04-15")
+    assert not alarms_on(api_node, "2037-04-15")
     assert (await client.post("/api/v1/jobs", json=JOB | {"enabled": True})).is_success
-    assert not alarms_on(door, "2037-03-31")
-    (alarm,) = alarms_on(door, "2037-04-01")
+    assert not alarms_on(api_node, "2037-03-31")
+    (alarm,) = alarms_on(api_node, "2037-04-01")
     assert RUNS_OUT + "2037-05-01" in alarm
     assert (await client.patch("/api/v1/calendars/c", json={"country": "DE"})).is_success
-    assert not alarms_on(door, "2037-04-15")
-    assert "save the calendar again" in alarms_on(door, "2047-12-01")[0]
+    assert not alarms_on(api_node, "2037-04-15")
+    assert "save the calendar again" in alarms_on(api_node, "2047-12-01")[0]

@@ -10,7 +10,7 @@ from app.features.canaries.controller import CanaryController
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages import Accepted
 from engine.state.messages.executions import Fire, StartExecutions
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 JOB = {
     "name": "report",
@@ -33,31 +33,31 @@ async def start_canary(client: httpx.AsyncClient, **fields: Any) -> str:
     return str(created.json()["data"]["id"])
 
 
-def fire(door: Door, job_id: str, times: int, *, new_fails: bool = False) -> None:
-    view = door.store.view
+def fire(api_node: ApiNode, job_id: str, times: int, *, new_fails: bool = False) -> None:
+    view = api_node.store.view
     for _ in range(times):
         job, due = view.job(job_id), view.next_us(job_id)
         assert job is not None
         assert due is not None
         claim = Fire(job_id, job.generation, due, due + 3_600_000_000)
-        begun = door.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
+        begun = api_node.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
         assert isinstance(begun, Accepted)
         (run,) = begun.value
         execution = view.execution(run)
         assert execution is not None
         fails = new_fails and execution.job_version == 2
-        door.finish(run, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
+        api_node.finish(run, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
 
 
-def make_controller(door: Door) -> CanaryController:
-    return CanaryController("chronos-1", door.store, door.history, door.clock)
+def make_controller(api_node: ApiNode) -> CanaryController:
+    return CanaryController("chronos-1", api_node.store, api_node.history, api_node.clock)
 
 
 async def test_versions_are_compared_and_the_user_promotes_the_new_one(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job_id = await start_canary(client)
-    fire(door, job_id, 8)
+    fire(api_node, job_id, 8)
     comparison = (await client.get(f"{URL}/canary")).json()["data"]
     assert [comparison[side]["runs"] for side in ("before", "new")] == [3, 5]
     assert comparison["new"]["success_rate"]["low"] < 0.6, "five runs tell little"
@@ -70,12 +70,12 @@ async def test_versions_are_compared_and_the_user_promotes_the_new_one(
 
 
 async def test_failing_canary_is_rolled_back_with_a_reason(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job_id = await start_canary(client)
-    fire(door, job_id, 12, new_fails=True)
-    assert door.history.wait_for(door.store.view.applied_index, 60)
-    await make_controller(door).evaluate_canaries()
+    fire(api_node, job_id, 12, new_fails=True)
+    assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
+    await make_controller(api_node).evaluate_canaries()
     job = (await client.get(URL)).json()["data"]
     assert (job["version"], job["canary"]) == (3, None)
     assert job["webhook"]["url"].endswith("/old")
@@ -84,14 +84,14 @@ async def test_failing_canary_is_rolled_back_with_a_reason(
 
 
 async def test_the_share_rises_in_steps_until_the_version_is_promoted(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job_id = await start_canary(client, steps=[50, 60, 75], after_runs=4)
     shares = []
     for runs in (4, 4, 8):
-        fire(door, job_id, runs)
-        assert door.history.wait_for(door.store.view.applied_index, 60)
-        await make_controller(door).evaluate_canaries()
+        fire(api_node, job_id, runs)
+        assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
+        await make_controller(api_node).evaluate_canaries()
         trial = (await client.get(URL)).json()["data"]["canary"]
         shares.append(trial and trial["percent"])
         if shares == [50, 60]:  # a user can raise the share early
@@ -103,7 +103,7 @@ async def test_the_share_rises_in_steps_until_the_version_is_promoted(
 
 
 async def test_manual_run_uses_the_old_version_unless_the_new_one_is_requested(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await start_canary(client)
     runs = [
@@ -111,11 +111,11 @@ async def test_manual_run_uses_the_old_version_unless_the_new_one_is_requested(
         for params in ({}, {"version": 2}, {"version": 1})
     ]
     assert [run["job_version"] for run in runs] == [1, 2, 1]
-    door.begin(runs[1]["id"])
-    door.finish(runs[1]["id"])
+    api_node.begin(runs[1]["id"])
+    api_node.finish(runs[1]["id"])
     assert (await client.post(f"/api/v1/executions/{runs[1]['id']}/replay")).status_code == 200
     (replay,) = (
-        execution for execution in door.store.view.open_executions() if execution.replay_of
+        execution for execution in api_node.store.view.open_executions() if execution.replay_of
     )
     assert replay.job_version == 2, "a replay keeps its version"
     assert (await client.post(f"{URL}/trigger", params={"version": 7})).status_code == 409

@@ -26,7 +26,7 @@ def test_canary_is_compared_and_promoted_with_a_reason(module_pages: Pages, modu
     press(at, "Promote")
     promoted = client.jobs.read(job)
     assert (promoted.get("canary"), promoted["timeout"]) == (None, "9s")
-    assert module_node.door.history.wait_for(module_node.door.store.view.applied_index, 60)
+    assert module_node.api_node.history.wait_for(module_node.api_node.store.view.applied_index, 60)
     assert "looks good" in str(client.audit.list().first())
 
 

@@ -34,8 +34,8 @@ def orders(rows=1_000, name="orders.parquet", **columns):
 class Job:
     """Runs the job `load`, and reads the changes of its runs."""
 
-    def __init__(self, door, client):
-        self.door, self.client = door, client
+    def __init__(self, api_node, client):
+        self.api_node, self.client = api_node, client
 
     async def call(self, method, path, body=None):
         response = await self.client.request(method, f"/api/v1/{path}", json=body)
@@ -50,11 +50,11 @@ class Job:
         else:
             body = {"inputs": inputs or {}}
             run = (await self.call("POST", "jobs/default/load/trigger", body))["id"]
-        self.door.begin(run)
-        at_us = self.door.store.view.execution(run).attempt_started_us
+        self.api_node.begin(run)
+        at_us = self.api_node.store.view.execution(run).attempt_started_us
         text = f"{log}\n{error}".encode()
         frames = encode_text(text, at_us, Stream.STDOUT) + END
-        self.door.context.dispatch.logs.append(LogId(run, 1), frames)
+        self.api_node.context.dispatch.logs.append(LogId(run, 1), frames)
         report = AttemptReport(log=LogSummary(size_bytes=len(text)), cause_line=error)
         report = report.with_values((name, str(value), "") for name, value in values.items())
         result = AttemptResult(
@@ -67,7 +67,7 @@ class Job:
             error="exit status 1" * bool(error),
             report=structs.replace(report, files=files),
         )
-        self.door.store.apply(RecordExecutions(results=(result,)))
+        self.api_node.store.apply(RecordExecutions(results=(result,)))
         return run
 
     async def changes(self, run):
@@ -76,9 +76,9 @@ class Job:
 
 
 @pytest.fixture
-async def job(door, client):
-    door.store.view.cipher = door.context.keyring
-    job = Job(door, client)
+async def job(api_node, client):
+    api_node.store.view.cipher = api_node.context.keyring
+    job = Job(api_node, client)
     await job.call("POST", "secrets", {"name": "db", "value": "the-first-value"})
     await job.call("POST", "jobs", JOB)
     for day, rows in enumerate((1_000, 1_100, 950, 1_050, 990), 1):
@@ -131,7 +131,7 @@ async def test_the_change_that_the_error_names_comes_first(job):
         "One new line: `feed is 'v2'`",
         "`description` was changed.",
     ]
-    message = await render(job.door, about(job.door, "load", execution_id=run))
+    message = await render(job.api_node, about(job.api_node, "load", execution_id=run))
     assert f"Changed: {first} (data)\nAlso changed: {others[0]} (inputs)\n" in message.text
     assert "Unchanged: machine\n" in message.text
 

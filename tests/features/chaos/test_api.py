@@ -7,14 +7,14 @@ from pathlib import Path
 import httpx
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 PATH = "/api/v1/experiments"
 ROLE = {"name": "breaker", "permissions": ["experiment:*", "job:*", "execution:read"]}
 
 
 async def test_experiments_are_limited_to_the_callers_scope(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         assert (await client.post("/api/v1/roles", json=ROLE, headers=root)).is_success
         breaker = await issue_key(client, "own", ["breaker"], "etl")

@@ -27,7 +27,7 @@ def test_a_result_is_shown_with_its_reason(
     module_pages: Pages, module_node: ServedNode, state: str, badge: str
 ) -> None:
     create_experiment(module_pages, state)
-    store, name = module_node.door.store, f"default/{state}"
+    store, name = module_node.api_node.store, f"default/{state}"
     now = store.now_us()
     trial = Trial(
         begun_us=now, until_us=now, ended_us=now, verdict=state, notes=(Note(now, "the reason"),)

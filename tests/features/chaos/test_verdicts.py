@@ -25,7 +25,7 @@ from engine.model.runs.reason import Reason
 from engine.scheduler.planner import plan, skip_through
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
 from engine.state.messages.executions import Fire, StartExecutions
-from tests.kit import door as doors
+from tests.kit import api_node as api_node_module
 from tests.kit.clocks import EPOCH
 from tests.kit.cluster import free_ports, job
 from tests.kit.served import ServedNode
@@ -52,9 +52,9 @@ class Leader:
     """
 
     def __init__(self, served: ServedNode, client: httpx.AsyncClient):
-        self.url, self.door, self.client = served.url, served.door, client
-        self.clock: Any = self.door.clock
-        self.view = self.door.store.view
+        self.url, self.api_node, self.client = served.url, served.api_node, client
+        self.clock: Any = self.api_node.clock
+        self.view = self.api_node.store.view
         self.has_affected = True
         for node in ("n1", "n2", "n3"):
             self.register(node)
@@ -62,10 +62,10 @@ class Leader:
 
     def register(self, node: str, level: int = 4) -> None:
         addresses = {"raft_address": node, "http_address": f"127.0.0.1:{free_ports(1)[0]}"}
-        self.door.store.apply(RegisterNode(node=node, version="", level=level, **addresses))
+        self.api_node.store.apply(RegisterNode(node=node, version="", level=level, **addresses))
 
     def take_over(self, node: str) -> None:
-        self.door.store.apply(ClaimLeadership(node=node, nonce=node))
+        self.api_node.store.apply(ClaimLeadership(node=node, nonce=node))
         peers = [SimpleNamespace(address=address, connected=True) for address in ("n2", "n3")]
         raft: Any = SimpleNamespace(
             status=lambda: SimpleNamespace(peers=peers), config=SimpleNamespace(address="n1")
@@ -80,8 +80,8 @@ class Leader:
         )
         self.experiments = ExperimentRunner(
             node,
-            self.door.store,
-            self.door.history,
+            self.api_node.store,
+            self.api_node.history,
             epoch=lambda: self.view.epoch,
             clock=self.clock,
             inject_faults=list,
@@ -113,9 +113,9 @@ class Leader:
             times = {"now": now, "log_now": now, "since": 0}
             jobs = self.view.next_fires()
             due = plan(self.view, epoch=self.view.epoch, jobs=jobs, executions=(), **times)
-            for run in self.door.store.apply(due.command).value:
+            for run in self.api_node.store.apply(due.command).value:
                 if outcome is not None:
-                    self.door.finish(run, outcome)
+                    self.api_node.finish(run, outcome)
 
     def skip(self, seconds: int, reason: str) -> None:
         """Advance the time, and skip all undecided fire times as one series."""
@@ -125,7 +125,7 @@ class Leader:
         skip = skip_through(
             load, self.view.fires(load), first, self.clock.wall, "any text", Reason(reason)
         )
-        self.door.store.apply(StartExecutions(epoch=self.view.epoch, skips=(skip,)))
+        self.api_node.store.apply(StartExecutions(epoch=self.view.epoch, skips=(skip,)))
 
     async def status(self, after_s: int = 0) -> Any:
         """Advance the time, let the leader finish its work, and return the status."""
@@ -145,7 +145,7 @@ class Leader:
 @pytest.fixture(scope="module")
 def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(doors, "SystemClock", WallClock)
+        patch.setattr(api_node_module, "SystemClock", WallClock)
         node = ServedNode(tmp_path_factory.mktemp("verdicts"))
     yield node
     node.stop()
@@ -190,7 +190,7 @@ async def test_runs_that_are_skipped_because_they_overlap_count_as_failed(leader
     await leader.add_job(concurrency="forbid")
     await leader.start()
     leader.tick(4, None)
-    leader.door.finish(leader.view.open_executions()[0].id)
+    leader.api_node.finish(leader.view.open_executions()[0].id)
     reason = "3 of 4 runs were skipped or cancelled, and 0 failed"
     assert await leader.result(11) == ("broken", reason, {"runs": 1, "skipped": 3})
 
@@ -220,7 +220,7 @@ async def test_fire_time_without_a_record_breaks_the_experiment(leader: Leader) 
     first = leader.view.next_us(load.id)
     leap = Fire(load.id, load.generation, first, first + 60 * SECOND_US)
     command = StartExecutions(epoch=leader.view.epoch, fires=(leap,))
-    leader.door.finish(*leader.door.store.apply(command).value)
+    leader.api_node.finish(*leader.api_node.store.apply(command).value)
     reason = "3 scheduled times have no record"
     assert await leader.result(15) == ("broken", reason, {"runs": 1, "unrecorded": 3})
 
@@ -236,7 +236,7 @@ async def test_the_verdict_waits_for_open_runs_across_a_change_of_leader(leader:
     assert (run.id in note, counts["open"]) == (True, 1)
     leader.has_affected = False
     leader.take_over("n2")
-    leader.door.finish(run.id, FAILED)
+    leader.api_node.finish(run.id, FAILED)
     assert await leader.result() == ("broken", "1 of 4 runs failed", {"runs": 4, "failed": 1})
 
 
@@ -263,7 +263,7 @@ async def test_a_history_that_stays_behind_gives_no_verdict(
     await leader.add_job()
     await leader.start()
     monkeypatch.setattr(experiments, "HISTORY_WAIT_S", 0)
-    monkeypatch.setattr(leader.door.history.writer, "before_write", refuse)
+    monkeypatch.setattr(leader.api_node.history.writer, "before_write", refuse)
     leader.tick(4, FAILED)
     assert (await leader.result(60))[0] == "running"
     reason = "the history of n1 has not caught up, so runs may be missing"

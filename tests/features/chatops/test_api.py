@@ -26,6 +26,7 @@ from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
 from tests.kit.chats import (
     SECRET,
     TOKEN,
@@ -35,12 +36,11 @@ from tests.kit.chats import (
     reply_text,
     slash_command_body,
 )
-from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.incidents import incident
 from tests.kit.receiver import receiver
 
 ROOT = bearer(ADMIN)
-Pair = tuple[Door, httpx.AsyncClient]
+Pair = tuple[ApiNode, httpx.AsyncClient]
 
 
 async def create_resource(client: httpx.AsyncClient, plural: str, **body: Any) -> dict[str, Any]:
@@ -54,14 +54,14 @@ async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
     """A node with Slack and Teams, a job, and an operator with an account in each chat."""
     monkeypatch.setattr("app.features.chatops.commands.run.FIRST_REPLY_WAIT_US", 0)
     config = config_with_auth(str(tmp_path))
-    async with scratch_door(tmp_path, config, SystemClock()) as (door, client):
+    async with scratch_api_node(tmp_path, config, SystemClock()) as (api_node, client):
         await create_resource(client, "chats", name="slack", service="slack", secret=SECRET)
         await create_resource(client, "chats", name="teams", service="teams", secret=TOKEN)
         accounts = ["slack:T1/U1", "teams:t-1/o-1"]
         access = {"roles": ["operator"], "namespaces": ["default"]}
         await create_resource(client, "users", name="ann", chat=accounts, **access)
         await job(client, "nightly-load")
-        yield door, client
+        yield api_node, client
 
 
 async def job(client: httpx.AsyncClient, name: str, namespace: str = "default") -> dict[str, Any]:
@@ -79,11 +79,11 @@ async def slack_reply(client: httpx.AsyncClient, text: str) -> str:
 
 
 async def test_run_command_triggers_the_job_and_audits_the_user_and_channel(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     assert await slack_reply(client, "run nightly-load") == "nightly-load: pending"
-    (run,) = door.store.view.open_executions()
-    door.begin(run.id)
-    door.finish(run.id)
+    (run,) = api_node.store.view.open_executions()
+    api_node.begin(run.id)
+    api_node.finish(run.id)
     audit = await client.get("/api/v1/audit", params={"user_id": "ann"}, headers=ROOT)
     (record,) = audit.json()["data"]["records"]
     assert (record["action"], record["ip_address"]) == ("trigger_job", "slack:T1/C1")
@@ -109,12 +109,12 @@ async def next_reply(received: list[Any]) -> str:
 async def test_slow_result_is_sent_as_a_follow_up(
     pair: Pair, hook: tuple[str, list[Any]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     url, received = hook
     await from_slack(client, slash_command_body("run nightly-load", hook=url))
-    (run,) = door.store.view.open_executions()
-    door.begin(run.id)
-    door.finish(run.id)
+    (run,) = api_node.store.view.open_executions()
+    api_node.begin(run.id)
+    api_node.finish(run.id)
     assert await next_reply(received) == "nightly-load: success after 1.5 ms"
     monkeypatch.setattr(slack, "REPLY_TIMEOUT_S", 0)
     response = await from_slack(client, slash_command_body("history nightly-load", hook=url))
@@ -125,7 +125,7 @@ async def test_slow_result_is_sent_as_a_follow_up(
 async def test_a_job_is_paused_and_resumed_by_buttons(
     pair: Pair, hook: tuple[str, list[Any]]
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     url, received = hook
     for label, state in (("Pause", "paused by ann"), ("Resume", "enabled"), ("Pause", "paused")):
         reply = (await from_slack(client, slash_command_body("status nightly-load"))).json()
@@ -135,7 +135,7 @@ async def test_a_job_is_paused_and_resumed_by_buttons(
             response = await from_slack(client, button_click_body(button["value"], url))
             assert (response.status_code, response.content) == (200, b"")
             assert f"nightly-load: {state}" in await next_reply(received)
-    assert len(door.store.view.pauses()) == 2
+    assert len(api_node.store.view.pauses()) == 2
     assert await slack_reply(client, "resume nightly-load") == "nightly-load: enabled"
     assert re.search(
         r"paused by ann .* until \w+ \d", await slack_reply(client, "pause nightly-load for 1h 30m")
@@ -143,10 +143,10 @@ async def test_a_job_is_paused_and_resumed_by_buttons(
 
 
 async def test_incident_is_shown_and_acknowledged(pair: Pair) -> None:
-    door, client = pair
-    (job_id,) = (stored.id for stored in door.store.view.jobs())
+    api_node, client = pair
+    (job_id,) = (stored.id for stored in api_node.store.view.jobs())
     failed = incident(title="<!channel> *a* failed", jobs=(job_id,), jobs_total=1)
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
+    api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=(failed,)))
     reply = (await from_slack(client, slash_command_body("status"))).json()
     assert "Jobs: 1, 1 enabled, 0 failing\nOpen runs: 0\n<!channel> *a* failed" in reply_text(reply)
     assert "&lt;\u200b!channel&gt; \\*a\\*" in reply["text"], "it would notify everybody"
@@ -161,33 +161,33 @@ async def test_incident_is_shown_and_acknowledged(pair: Pair) -> None:
 async def test_paged_user_acknowledges_with_a_slack_button(
     pair: Pair, hook: tuple[str, list[Any]]
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     url, received = hook
     await create_resource(client, "channels", name="ops", address=f"slack+{url}")
-    (job_id,) = (stored.id for stored in door.store.view.jobs())
+    (job_id,) = (stored.id for stored in api_node.store.view.jobs())
     failed = incident(jobs=(job_id,), jobs_total=1)
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
+    api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=(failed,)))
     message = failed.message("channel/default/ops", NotificationReason.OPENED, 1)
-    await asyncio.to_thread(door.sender.send, failed, message)
+    await asyncio.to_thread(api_node.sender.send, failed, message)
     (button,) = json.loads(received.pop()[2])["blocks"][-1]["elements"]
     await from_slack(client, button_click_body(button["value"], url))
     assert "acknowledged by you" in await next_reply(received)
-    (now,) = door.store.view.incidents()
+    (now,) = api_node.store.view.incidents()
     assert (now.by, now.state) == ("ann", "acknowledged")
 
 
 async def test_workflow_step_is_approved_from_chat(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     nodes = {
         "sign": {"type": "approval", "config": {"message": "Publish it?"}},
         "check": {"type": "approval", "config": {"approvers": ["bob"]}},
     }
     await create_resource(client, "workflows", name="weekly", nodes=nodes)
-    leader = FakeLeader(door)
+    leader = FakeLeader(api_node)
     await slack_reply(client, "run weekly")
     leader.finish()
     reply = (await from_slack(client, slash_command_body("status weekly"))).json()
-    (run,) = door.store.view.flows()
+    (run,) = api_node.store.view.flows()
     assert f"Publish it? (approve {run[:10]} sign)" in reply_text(reply)
     labels = [button["text"]["text"] for button in reply["blocks"][1]["elements"]]
     assert labels == ["Pause", "Approve sign", "Reject sign", "Approve check", "Reject check"]
@@ -200,7 +200,7 @@ async def test_workflow_step_is_approved_from_chat(pair: Pair) -> None:
 async def test_rate_limited_user_gets_an_explanation(tmp_path: Path) -> None:
     limits = {"server": {"http": {"limits": {"per_caller": "3/m"}}}}
     config = config_with_auth(str(tmp_path), **limits)
-    async with open_door(tmp_path, config, SystemClock()) as (_, client):
+    async with open_api_node(tmp_path, config, SystemClock()) as (_, client):
         await create_resource(client, "chats", name="slack", service="slack", secret=SECRET)
         await create_resource(client, "users", name="ann", chat=["slack:T1/U1"], roles=["viewer"])
         replies = [await slack_reply(client, "status") for _ in range(4)]
@@ -209,7 +209,7 @@ async def test_rate_limited_user_gets_an_explanation(tmp_path: Path) -> None:
 
 
 async def test_commands_respect_the_users_permissions(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     await job(client, "nightly-load", "red")
     await job(client, "secret", "red")
     await create_resource(client, "users", name="bob", chat=["slack:T1/U2"], roles=["viewer"])
@@ -228,12 +228,12 @@ async def test_commands_respect_the_users_permissions(pair: Pair) -> None:
         response = await from_slack(client, slash_command_body(text, user))
         assert response.status_code == 200
         assert expected in reply_text(response), (user, text)
-    assert not door.store.view.open_executions()
+    assert not api_node.store.view.open_executions()
     pause = await create_resource(client, "pauses", scope="namespace:default")
     assert f"chronosctl job resume {pause['id']}" in await slack_reply(
         client, "resume nightly-load"
     )
-    await door.attempts.flush(whole=True)
+    await api_node.attempts.flush(whole=True)
     audit = (await client.get("/api/v1/audit", params={"success": False}, headers=ROOT)).text
     assert "slack:T1/U4" in audit
     assert '"pause_jobs"' in audit
@@ -252,9 +252,9 @@ async def test_mistyped_command_gets_a_suggestion(pair: Pair) -> None:
 
 
 async def test_teams_gets_an_immediate_reply_in_the_users_time_zone(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     assert reply_text(await from_teams(client, "run nightly-load")) == "nightly-load: pending"
-    assert len(door.store.view.open_executions()) == 1
+    assert len(api_node.store.view.open_executions()) == 1
     assert re.search(
         r"Next run: \w+ \d+ \w+ 05:30 IST",
         reply_text(await from_teams(client, "status nightly-load")),
@@ -266,7 +266,7 @@ async def test_teams_gets_an_immediate_reply_in_the_users_time_zone(pair: Pair) 
 
 
 async def test_unsigned_stale_and_replayed_requests_are_rejected(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     now, body = int(time.time()), slash_command_body("run nightly-load")
     for sent_at, secret, status, reason in (
         (now - 301, SECRET, 401, "was not sent within the last five minutes"),
@@ -277,9 +277,11 @@ async def test_unsigned_stale_and_replayed_requests_are_rejected(pair: Pair) -> 
         response = await from_slack(client, body, sent_at, secret)
         assert (response.status_code, reason in response.text) == (status, True), response.text
     # Simulate a node that has not seen the request. The cluster still runs it only once.
-    door.services.callers.chats = ChatVerifier(door.store.view, door.keyring, door.clock)
+    api_node.services.callers.chats = ChatVerifier(
+        api_node.store.view, api_node.keyring, api_node.clock
+    )
     assert (await from_slack(client, body, now)).status_code == 200
-    assert len(door.store.view.open_executions()) == 1
+    assert len(api_node.store.view.open_executions()) == 1
 
 
 async def test_old_and_new_secrets_both_work_during_rotation(pair: Pair) -> None:

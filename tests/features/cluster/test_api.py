@@ -12,19 +12,19 @@ import pytest
 from app.config.load import load_config
 from app.features.demo.api import demo_jobs
 from engine.core.clock import rfc3339
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 JOB = {"name": "nightly", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
 KEY = "a-key-of-some-length"
 
 
 async def test_health_reports_whether_the_node_can_serve(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     response = await client.get("/health")
     assert response.json()["data"]["status"] == "healthy"
     assert response.json()["data"]["leader"] == "chronos-1"
-    door.store.is_ready = False
+    api_node.store.is_ready = False
     response = await client.get("/health")
     assert response.status_code == 503
     assert response.json()["error"]["code"] == "NO_LEADER"
@@ -32,11 +32,11 @@ async def test_health_reports_whether_the_node_can_serve(
 
 
 async def test_health_reports_a_clock_that_delays_schedules(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert (await client.get("/health")).json()["data"]["alarms"] == []
-    reached = door.store.view.now_us
-    monkeypatch.setattr(door.clock, "now_us", lambda: reached - 3600 * 1_000_000)
+    reached = api_node.store.view.now_us
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: reached - 3600 * 1_000_000)
     health = await client.get("/health")
     assert health.status_code == 200, "it serves all the same"
     (alarm,) = health.json()["data"]["alarms"]
@@ -44,23 +44,23 @@ async def test_health_reports_a_clock_that_delays_schedules(
 
 
 async def test_node_without_a_leader_is_live_but_not_ready(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     assert (await client.get("/live")).json()["data"]["status"] == "alive"
     assert (await client.get("/ready")).json()["data"]["status"] == "healthy"
-    door.store.is_ready = False
+    api_node.store.is_ready = False
     assert (await client.get("/live")).status_code == 200
     assert (await client.get("/ready")).status_code == 503
 
 
 async def test_the_overview_counts_past_present_and_future(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB | {"enabled": True})
     identity = (await client.post("/api/v1/jobs/default/nightly/trigger")).json()["data"]["id"]
-    door.begin(identity)
-    door.finish(identity)
-    assert door.history.wait_for(door.store.index, 120)
+    api_node.begin(identity)
+    api_node.finish(identity)
+    assert api_node.history.wait_for(api_node.store.index, 120)
     data = (await client.get("/api/v1/overview?window=15m")).json()["data"]
     assert data["counts"]["success"] == 1
     assert data["jobs_total"] == data["jobs_enabled"] == 1
@@ -71,7 +71,7 @@ async def test_the_overview_counts_past_present_and_future(
 
 
 async def test_the_cluster_status_names_nodes_and_next_runs(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB | {"enabled": True})
     data = (await client.get("/api/v1/cluster/status")).json()["data"]
@@ -80,7 +80,7 @@ async def test_the_cluster_status_names_nodes_and_next_runs(
     assert set(data["next_runs"][0]) == {"job_id", "next_run"}
     response = await client.post("/api/v1/cluster/transfer", json={"to": "chronos-1"})
     assert response.status_code == 200
-    assert door.transferred == ["chronos-1"]
+    assert api_node.transferred == ["chronos-1"]
 
 
 async def test_a_schedule_is_previewed_in_words(client: httpx.AsyncClient) -> None:
@@ -90,7 +90,7 @@ async def test_a_schedule_is_previewed_in_words(client: httpx.AsyncClient) -> No
     assert len(data["next"]) == 2
 
 
-async def test_sql_returns_json_csv_and_arrow(door: Door, client: httpx.AsyncClient) -> None:
+async def test_sql_returns_json_csv_and_arrow(api_node: ApiNode, client: httpx.AsyncClient) -> None:
     question = {"sql": "SELECT 1 AS one, 'a' AS letter"}
     data = (await client.post("/api/v1/sql", json=question)).json()["data"]
     assert data["rows"] == [[1, "a"]]
@@ -175,7 +175,7 @@ async def test_api_key_is_required_when_authentication_is_enabled(tmp_path: Path
         "cluster": {"data_dir": str(tmp_path)},
         "auth": {"type": "api_key", "keys": [{"name": "bob", "key": KEY}]},
     }
-    async with scratch_door(tmp_path, load_config(None, flags)) as (_, client):
+    async with scratch_api_node(tmp_path, load_config(None, flags)) as (_, client):
         refused = await client.get("/api/v1/jobs")
         assert refused.status_code == 401
         assert refused.json()["error"]["code"] == "UNAUTHENTICATED"
@@ -190,9 +190,9 @@ async def test_api_key_is_required_when_authentication_is_enabled(tmp_path: Path
 
 @pytest.mark.parametrize("path", ["history?after=0&upto=1", "sources"])
 async def test_only_peers_can_read_internal_history_and_source_status(
-    door: Door, client: httpx.AsyncClient, path: str
+    api_node: ApiNode, client: httpx.AsyncClient, path: str
 ) -> None:
-    assert door.history.wait_for(door.store.index, 120)
+    assert api_node.history.wait_for(api_node.store.index, 120)
     url = f"/internal/{path}"
     assert (await client.get(url)).status_code == 403
     response = await client.get(url, headers={"X-Chronos-Peer": "peer-token"})
@@ -200,11 +200,11 @@ async def test_only_peers_can_read_internal_history_and_source_status(
 
 
 async def test_only_peers_can_forward_a_leadership_transfer(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     url, document = "/internal/transfer", {"to": "chronos-2"}
     assert (await client.post(url, json=document)).status_code == 403
-    assert not door.transferred
+    assert not api_node.transferred
     response = await client.post(url, json=document, headers={"X-Chronos-Peer": "peer-token"})
     assert response.status_code == 200
-    assert door.transferred == ["chronos-2"]
+    assert api_node.transferred == ["chronos-2"]

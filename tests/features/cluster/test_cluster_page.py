@@ -67,12 +67,12 @@ def test_a_joining_node_is_shown_and_can_be_chosen_for_removal(node: PageNode) -
 def test_standby_node_is_released_with_the_chosen_option(node: PageNode) -> None:
     node.set_status()
     run = node.start_run(node.create_job("open"))
-    node.door.is_held = True
+    node.api_node.is_held = True
     assert "Release" in buttons(node.pages.open("cluster.cluster"))
     app = node.pages.open_part("cluster.cluster", "release")
     app.radio(key="release_from_now").set_value(False)
     press(app, "Release")
-    assert not node.door.is_held
+    assert not node.api_node.is_held
     assert node.client.executions.read(run)["status"] == "running"
 
 
@@ -83,11 +83,11 @@ def test_leadership_transfer_offers_reachable_nodes_and_reports_its_outcome(
     node.set_status(PEERS)
     app = press(node.pages.open("cluster.cluster"), HANDOVER)
     assert app.selectbox(key="handover_to").options == ["the most current node", "chronos-2"]
-    assert node.door.transferred == []
+    assert node.api_node.transferred == []
 
     app = node.pages.open_part("cluster.cluster", "hand_over", "chronos-1", ["chronos-2"])
     assert "is still the leader" in press(app, "Hand over").warning[0].value
     node.set_status(PEERS, leader="chronos-2")
     app.selectbox(key="handover_to").set_value("chronos-2")
     assert "chronos-2 is now the leader" in press(app, "Hand over").toast[0].value
-    assert node.door.transferred == [None, "chronos-2"]
+    assert node.api_node.transferred == [None, "chronos-2"]

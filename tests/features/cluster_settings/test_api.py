@@ -22,11 +22,11 @@ PATH = "/api/v1/cluster/settings"
         ("dispatcher.secrets.files", "/etc", "not a cluster-wide setting"),
     ],
 )
-async def test_a_bad_setting_is_refused(door, client, key, value, reason):
+async def test_a_bad_setting_is_refused(api_node, client, key, value, reason):
     response = await client.patch(PATH, json={"settings": {key: value}})
     assert response.status_code in (400, 409)
     assert reason in response.text
-    assert not door.context.view.resources("cluster.settings")
+    assert not api_node.context.view.resources("cluster.settings")
 
 
 async def test_every_setting_can_be_unset_and_values_are_stored_in_one_form(client):
@@ -42,17 +42,17 @@ async def test_the_backup_folders_and_the_memory_limit_can_be_set(client):
     assert [values[key] for key in settings] == [2 << 30, ["/mnt/a", "/mnt/b"]]
 
 
-async def test_a_link_into_the_data_directory_is_no_backup_folder(door, client, tmp_path):
-    (tmp_path / "link").symlink_to(door.context.data_dir.absolute() / "raft")
+async def test_a_link_into_the_data_directory_is_no_backup_folder(api_node, client, tmp_path):
+    (tmp_path / "link").symlink_to(api_node.context.data_dir.absolute() / "raft")
     settings = {"cluster.backup_folders": [str(tmp_path / "link")]}
     response = await client.patch(PATH, json={"settings": settings})
     assert "overlaps the data directory" in response.text
 
 
-async def test_a_repeated_request_does_not_restart_the_next_instance(door, client):
-    restart = {"node_id": door.context.id, "instance": "an earlier one"}
+async def test_a_repeated_request_does_not_restart_the_next_instance(api_node, client):
+    restart = {"node_id": api_node.context.id, "instance": "an earlier one"}
     assert (await client.post("/api/v1/cluster/restart", json=restart)).status_code == 202
-    assert not door.context.replication.settings.restart_requested.is_set()
+    assert not api_node.context.replication.settings.restart_requested.is_set()
 
 
 @pytest.mark.parametrize("query", ["", "?name=local-request-absent", "?name=secrets.key"])

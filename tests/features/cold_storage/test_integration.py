@@ -25,8 +25,8 @@ from engine.history.retention.policy import Retention, Rule
 from engine.history.sandbox.pool import SqlSandbox
 from engine.raft.membership import Membership
 from engine.state.messages.executions import TriggerJob
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door, open_door
 
 DAY_US = 86_400_000_000
 WEBHOOK = {"url": "http://127.0.0.1:9/"}
@@ -47,37 +47,37 @@ class FutureClock(SystemClock):
 class Node:
     """A node whose runs appear old to its cold storage manager."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
-        self.door, self.client = door, client
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient, folder: Path):
+        self.api_node, self.client = api_node, client
         self.leads = True
         self.clock = FutureClock()
-        history = door.history
+        history = api_node.history
         self.sandbox = SqlSandbox(history.export_dir, history.cold_storage, seconds_max=60.0)
         self.depots = ColdStorageManager(
             "chronos-1",
-            door.store.view,
-            door.history,
+            api_node.store.view,
+            api_node.history,
             leads=lambda: self.leads,
-            membership=lambda: door.context.replication.raft.membership,
+            membership=lambda: api_node.context.replication.raft.membership,
             clock=self.clock,
-            egress=door.opener.egress,
+            egress=api_node.opener.egress,
             folder=folder / "moving",
             allowed=[folder],
         )
 
     async def run(self, name: str) -> str:
         """Complete a run of a job and return the run's ID."""
-        job = self.door.store.view.job(f"default/{name}")
+        job = self.api_node.store.view.job(f"default/{name}")
         if job is None:
             document = {"name": name, "schedule": "@yearly", "webhook": WEBHOOK}
             assert (await self.client.post("/api/v1/jobs", json=document)).is_success
-            job = self.door.store.view.job(f"default/{name}")
+            job = self.api_node.store.view.job(f"default/{name}")
         assert job is not None
-        identity = f"exe_{self.door.store.index}"
-        self.door.store.apply(TriggerJob(job_id=job.id, execution_id=identity))
-        self.door.begin(identity)
-        self.door.finish(identity)
-        assert self.door.history.wait_for(self.door.store.index, 60)
+        identity = f"exe_{self.api_node.store.index}"
+        self.api_node.store.apply(TriggerJob(job_id=job.id, execution_id=identity))
+        self.api_node.begin(identity)
+        self.api_node.finish(identity)
+        assert self.api_node.history.wait_for(self.api_node.store.index, 60)
         return identity
 
     async def read(self, path: str) -> Any:
@@ -92,19 +92,19 @@ class Node:
 
     async def exported(self) -> None:
         """Wait until the whole history is exported and visible to user SQL."""
-        folder, index = self.door.history.export_dir, self.door.store.index
+        folder, index = self.api_node.history.export_dir, self.api_node.store.index
         await asyncio.to_thread(
             wait_for, lambda: export_progress(folder)[0] >= index, what="the export"
         )
 
     async def without_files(self) -> None:
         """Wait until the export folder has no attempt files left."""
-        folder = self.door.history.export_dir / "attempts"
+        folder = self.api_node.history.export_dir / "attempts"
         await asyncio.to_thread(wait_for, lambda: not [*folder.glob("d=*")], what="no files")
 
     def attempts(self) -> int:
         """Return the number of attempts in the node's local table."""
-        with self.door.history.cursor() as db:
+        with self.api_node.history.cursor() as db:
             row = db.execute("SELECT count(*) FROM attempts").fetchone()
         assert row is not None
         return int(row[0])
@@ -112,11 +112,11 @@ class Node:
 
 @asynccontextmanager
 async def node_with_depot(tmp_path: Path, folder: str = "node", **spec: Any) -> AsyncIterator[Node]:
-    async with open_door(tmp_path / folder) as (door, client):
+    async with open_api_node(tmp_path / folder) as (api_node, client):
         document = {"name": "old", "place": str(tmp_path / "depot"), **spec}
         response = await client.post("/api/v1/depots", json=document)
         assert response.is_success, response.text
-        node = Node(door, client, tmp_path)
+        node = Node(api_node, client, tmp_path)
         yield node
         node.sandbox.stop()
 
@@ -147,7 +147,7 @@ async def test_archived_attempts_are_read_as_before(tmp_path: Path) -> None:
         assert await node.ask("SELECT kind FROM steps", own_scope) == rows
         assert await node.ask("SELECT kind FROM steps", other_scope) == []
         assert await node.ask("FROM attempts WHERE d::VARCHAR::INT > 0", other_scope) == []
-        node.door.history.cold_storage.bytes_max = 1
+        node.api_node.history.cold_storage.bytes_max = 1
         assert await node.ask("FROM attempts WHERE d < DATE '2026-01-01'", own_scope) == []
         with pytest.raises(InvalidDocument) as refused:
             await node.ask("FROM attempts", other_scope)
@@ -160,7 +160,7 @@ async def test_retention_also_applies_in_cold_storage(tmp_path: Path) -> None:
         short, long = await node.run("short"), await node.run("long")
         rules = (Rule(days=None, job="default/long"),)
         archive = tmp_path / "archive"
-        node.door.history.node_retention = Retention(days=41, rules=rules, archive=archive)
+        node.api_node.history.node_retention = Retention(days=41, rules=rules, archive=archive)
         await node.depots.move_due_history()
         before = sorted((tmp_path / "depot").rglob("*.parquet"))
         for _ in range(3):
@@ -211,8 +211,8 @@ def attempts_in(folder: Path, without: Sequence[Path] = ()) -> list[str]:
 @pytest.mark.slow
 async def test_a_restored_copy_writes_only_after_its_release_and_a_take_over(tmp_path):
     async with node_with_depot(tmp_path) as node:
-        history, raft = node.door.history, node.door.context.replication.raft
-        vars(node.door.config.cluster).update(backup_folders=(tmp_path,), data_dir=tmp_path)
+        history, raft = node.api_node.history, node.api_node.context.replication.raft
+        vars(node.api_node.config.cluster).update(backup_folders=(tmp_path,), data_dir=tmp_path)
         run = await node.run("nightly")
         history.is_standby = lambda: True
         await node.depots.move_due_history()
@@ -239,9 +239,9 @@ async def test_the_original_does_not_replace_a_day_in_the_location_of_a_copy(tmp
     async with node_with_depot(tmp_path) as original, node_with_depot(tmp_path, "copy") as copy:
         await original.run("nightly")
         await original.depots.move_due_history()
-        raft = copy.door.context.replication.raft
-        restored = original.door.context.replication.raft.membership.successor()
-        now_us = copy.door.clock.now_us()
+        raft = copy.api_node.context.replication.raft
+        restored = original.api_node.context.replication.raft.membership.successor()
+        now_us = copy.api_node.clock.now_us()
         diverged = dict.fromkeys(restored.predecessors, now_us)
         raft.membership = replace(restored, restored_us=now_us, predecessors=diverged)
         own = {"name": "own", "place": str(tmp_path / "own")}
@@ -252,7 +252,7 @@ async def test_the_original_does_not_replace_a_day_in_the_location_of_a_copy(tmp
         emptied = json.loads(manifest.read_text()) | {"edition": 2, "pieces": [], "attempts": 0}
         manifest.with_name(manifest.name.replace(".1.", ".2.")).write_text(json.dumps(emptied))
         await copy.depots.move_due_history()
-        assert [day.depot for day in copy.door.history.cold_storage.days().values()] == ["own"]
+        assert [day.depot for day in copy.api_node.history.cold_storage.days().values()] == ["own"]
         assert (await copy.read(f"/api/v1/executions/{run}"))["attempts_detail"]
 
 
@@ -272,7 +272,7 @@ async def test_a_second_resource_for_one_location_deletes_nothing(tmp_path):
 async def test_a_follower_archives_attempts_before_the_leader_deletes_them(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
         identity = await node.run("nightly")
-        history, archive = node.door.history, tmp_path / "archive"
+        history, archive = node.api_node.history, tmp_path / "archive"
         await node.depots.move_due_history()
         node.leads, history.node_retention = False, Retention(archive=archive)
         await node.depots.move_due_history()
@@ -296,7 +296,7 @@ async def test_nodes_keep_a_window_and_results_say_so(tmp_path: Path) -> None:
             assert (await node.client.post(f"/api/v1/{path}", json=document)).is_success
         old = {"job_name": "wire", "status": "success", "completed_at": "2026-01-01T00:00:00Z"}
         await node.client.post("/api/v1/history/import", json={"label": "a", "executions": [old]})
-        assert node.door.history.wait_for(node.door.store.index, 60)
+        assert node.api_node.history.wait_for(node.api_node.store.index, 60)
         await node.depots.move_due_history()
         assert len((await node.read("/api/v1/executions"))["executions"]) == 3, "not for a day"
         node.clock.ahead_us += DAY_US
@@ -322,7 +322,7 @@ async def test_nodes_keep_a_window_and_results_say_so(tmp_path: Path) -> None:
         ]
         assert all("earlier ones are in cold storage" in notice for notice in notices)
 
-        node.door.history.node_retention = Retention(archive=tmp_path / "archive")
+        node.api_node.history.node_retention = Retention(archive=tmp_path / "archive")
         await node.depots.move_due_history()
         archived = tmp_path / "archive/executions/*/*.parquet"
         assert duckdb.execute(f"SELECT id FROM '{archived}'").fetchall() == [(moved,)]
@@ -335,10 +335,10 @@ async def test_a_deleted_import_also_leaves_cold_storage(tmp_path: Path) -> None
             await node.client.post(
                 "/api/v1/history/import", json={"label": label, "executions": [run]}
             )
-        assert node.door.history.wait_for(node.door.store.index, 60)
+        assert node.api_node.history.wait_for(node.api_node.store.index, 60)
         await node.depots.move_due_history()
         assert (await node.client.delete("/api/v1/retention/imports/wrong")).is_success
         await node.depots.move_due_history()
-        ((piece,),) = (day.pieces for day in node.door.history.cold_storage.days().values())
+        ((piece,),) = (day.pieces for day in node.api_node.history.cold_storage.days().values())
         rows = duckdb.execute(f"SELECT node_id FROM '{tmp_path}/depot/{piece.name}'").fetchall()
         assert rows == [("import:right",)]

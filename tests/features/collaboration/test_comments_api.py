@@ -5,7 +5,7 @@ from __future__ import annotations
 import httpx
 import pytest
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 PATH = "/api/v1/comments"
 JOB = {"name": "nightly", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -30,7 +30,7 @@ async def test_comment_is_posted_idempotently_and_deleted(client: httpx.AsyncCli
 
 
 async def test_invalid_or_rate_limited_comment_is_rejected_with_the_reason(
-    client: httpx.AsyncClient, door: Door
+    client: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     about = "job/default/nightly"

@@ -31,8 +31,8 @@ from app.features.collaboration.wire import (
     sync,
 )
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.api_node import scratch_api_node
 from tests.kit.cluster import free_ports
-from tests.kit.door import scratch_door
 from tests.kit.editors import Editor
 
 JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -42,10 +42,10 @@ ROOT = bearer(ADMIN)
 @pytest.fixture
 async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, str]]:
     """The URL of a node that requires API keys, a client for it, and a job's room name."""
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         (port,) = free_ports(1)
         config = uvicorn.Config(
-            door.app,
+            api_node.app,
             port=port,
             log_config=None,
             lifespan="off",

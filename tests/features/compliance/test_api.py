@@ -16,6 +16,7 @@ from app.features.compliance.frameworks import frameworks
 from engine.model.targets import PROTOCOLS
 from engine.model.targets.server import Server
 from tests.kit.access import issue_key
+from tests.kit.api_node import ApiNode
 from tests.kit.compliance import (
     AUTH,
     IRREVERSIBLE_VIOLATIONS,
@@ -30,7 +31,6 @@ from tests.kit.compliance import (
     make_compliant,
     node,
 )
-from tests.kit.door import Door
 from tests.kit.mailbox import mailbox
 from tests.kit.sizes import sampled
 
@@ -46,20 +46,20 @@ CASES = {
 
 
 @pytest.fixture(scope="module")
-def door(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Door]:
-    with node(tmp_path_factory.mktemp("node")) as door:
-        yield door
+def api_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiNode]:
+    with node(tmp_path_factory.mktemp("node")) as api_node:
+        yield api_node
 
 
 @pytest.fixture
-async def client(door: Door) -> AsyncIterator[httpx.AsyncClient]:
-    async with empty_cluster(door) as cluster:
+async def client(api_node: ApiNode) -> AsyncIterator[httpx.AsyncClient]:
+    async with empty_cluster(api_node) as cluster:
         yield cluster.client
 
 
 @pytest.fixture
-async def cluster(door: Door) -> AsyncIterator[Cluster]:
-    async with empty_cluster(door) as cluster:
+async def cluster(api_node: ApiNode) -> AsyncIterator[Cluster]:
+    async with empty_cluster(api_node) as cluster:
         await make_compliant(cluster)
         yield cluster
 
@@ -81,14 +81,14 @@ def test_every_control_and_every_check_has_a_violation() -> None:
 
 @pytest.mark.parametrize("violation", sampled(CASES.values(), quick=3), ids=CASES)
 async def test_a_violation_fails_every_control_that_covers_it(
-    door: Door, tmp_path: Path, violation: Violation
+    api_node: ApiNode, tmp_path: Path, violation: Violation
 ) -> None:
     violated = {check for check, violations in VIOLATIONS.items() if violation in violations}
     expected = [key for key, checks in CONTROLS.items() if violated.intersection(checks)]
     async with AsyncExitStack() as stack:
         if violation.name in IRREVERSIBLE_VIOLATIONS:
-            door = stack.enter_context(node(tmp_path))
-        cluster = await stack.enter_async_context(empty_cluster(door, **violation.settings))
+            api_node = stack.enter_context(node(tmp_path))
+        cluster = await stack.enter_async_context(empty_cluster(api_node, **violation.settings))
         await make_compliant(cluster)
         if isawaitable(changed := violation.change(cluster)):
             await changed
@@ -102,7 +102,7 @@ async def test_a_violation_fails_every_control_that_covers_it(
 
 
 async def test_a_compliant_cluster_passes_all_that_can_be_observed(cluster: Cluster) -> None:
-    cluster.back_up(checked_us=cluster.door.clock.now_us())
+    cluster.back_up(checked_us=cluster.api_node.clock.now_us())
     await cluster.step(method="POST", body='{"token": "${{ run.id }}"}', **SECURE)
     await cluster.sign_audit()
     results = {name: await cluster.controls(name) for name in frameworks()}
@@ -114,8 +114,8 @@ async def test_a_compliant_cluster_passes_all_that_can_be_observed(cluster: Clus
     assert "ticket 7" in results["soc2"]["CC3.2"]["evidence"]
 
 
-async def test_nothing_to_check_is_not_a_pass(door: Door) -> None:
-    async with empty_cluster(door) as cluster:
+async def test_nothing_to_check_is_not_a_pass(api_node: ApiNode) -> None:
+    async with empty_cluster(api_node) as cluster:
         cluster.nodes[1]["clock_agrees"] = None
         results = await cluster.controls("pci_dss")
     for identity in ("4.2.1", "6.5.1", "8.6.2", "10.6.1"):
@@ -124,13 +124,13 @@ async def test_nothing_to_check_is_not_a_pass(door: Door) -> None:
 
 
 async def test_what_chronos_cannot_observe_needs_manual_evidence(
-    door: Door, tmp_path: Path
+    api_node: ApiNode, tmp_path: Path
 ) -> None:
     settings = {
         "auth": AUTH | {"oidc": SSO | {"roles": {"admin": ["owners"]}}},
         "history": {"retention": RETENTION | {"keep": "7d", "archive": str(tmp_path / "old")}},
     }
-    async with empty_cluster(door, **settings) as cluster:
+    async with empty_cluster(api_node, **settings) as cluster:
         await make_compliant(cluster)
         await cluster.create("keys", name="ci", roles=["viewer"])
         await cluster.job(dispatch={"type": "container", "container": {"image": "alpine"}})

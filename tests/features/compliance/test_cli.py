@@ -14,16 +14,18 @@ import pytest
 from app.features.compliance.checks import CHECKS
 from engine.core.clock import to_datetime
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 
 
 @pytest.mark.slow
-def test_every_format_shows_the_same_statuses(run: Run, served_door: Door, tmp_path: Path) -> None:
-    today = str(to_datetime(served_door.clock.now_us()).date())
+def test_every_format_shows_the_same_statuses(
+    run: Run, served_api_node: ApiNode, tmp_path: Path
+) -> None:
+    today = str(to_datetime(served_api_node.clock.now_us()).date())
     body = {"deed": "access_review", "done_on": today, "evidence": "W" * 2_000}
     draft = Draft(kind="attestation", namespace="", name="longer-than-a-page", body=body)
-    served_door.store.apply(ApplyResources(save=(draft,)))
+    served_api_node.store.apply(ApplyResources(save=(draft,)))
     result = json.loads(run("compliance", "pci_dss", "-o", "json").stdout)
     statuses = [(control["control_id"], control["status"]) for control in result["controls"]]
     assert {status for _, status in statuses} == {"passed", "failed", "unknown"}

@@ -10,7 +10,7 @@ import pytest
 from app.features.costs.budget_monitor import BudgetMonitor
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 JOB = {"name": "orders", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
@@ -28,14 +28,14 @@ async def post_ok(client: httpx.AsyncClient, path: str, body: dict) -> dict:
 
 
 async def test_runs_have_no_cost_until_a_price_covers_them(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = await post_ok(client, "jobs", JOB)
     for _ in range(3):
         run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
-        door.begin(run["id"])
-        door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 60)
+        api_node.begin(run["id"])
+        api_node.finish(run["id"])
+    assert api_node.history.wait_for(api_node.store.index, 60)
     summary = await get_cost(client, "summary")
     assert (summary["total_cost"], summary["unpriced_jobs"], summary["unpriced_executions"]) == (
         0,
@@ -67,7 +67,7 @@ async def test_runs_have_no_cost_until_a_price_covers_them(
         0.75,
         150,
     )
-    (alert,) = BudgetMonitor(door.store.view, door.history, door.clock).current_alerts()
+    (alert,) = BudgetMonitor(api_node.store.view, api_node.history, api_node.clock).current_alerts()
     assert (alert.title, alert.cause.startswith("$0.75 of $0.50 are spent")) == (
         "The budget tight is exceeded",
         True,
@@ -114,15 +114,15 @@ async def test_empty_negative_or_overlapping_price_is_rejected(client: httpx.Asy
 
 
 async def test_caller_sees_only_the_costs_of_runs_that_they_may_read(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         client.headers.update(bearer(ADMIN))
         await post_ok(client, "rates", {"name": "all", "call": 1, "machine_hour": 0.5})
         for namespace in ("shop", "mine"):
             job = await post_ok(client, "jobs", JOB | {"namespace": namespace})
             run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
-            door.begin(run["id"])
-            door.finish(run["id"])
-        assert door.history.wait_for(door.store.index, 60)
+            api_node.begin(run["id"])
+            api_node.finish(run["id"])
+        assert api_node.history.wait_for(api_node.store.index, 60)
         chargeback = await get_cost(client, "chargeback", group_by="namespace")
         assert {row["name"] for row in chargeback["entries"]} == {
             *("shop", "mine", "machines without work: all")
@@ -134,15 +134,17 @@ async def test_caller_sees_only_the_costs_of_runs_that_they_may_read(tmp_path: P
 
 
 @pytest.mark.slow
-async def test_price_is_calibrated_against_a_bill(door: Door, client: httpx.AsyncClient) -> None:
+async def test_price_is_calibrated_against_a_bill(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     await post_ok(
         client, "rates", {"name": "cloud", "service": "aws/lambda", "egress": 1000, "discount": 10}
     )
     job = await post_ok(client, "jobs", JOB)
     run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
-    door.begin(run["id"])
-    door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.begin(run["id"])
+    api_node.finish(run["id"])
+    assert api_node.history.wait_for(api_node.store.index, 60)
     computed = (await get_cost(client, "summary"))["total_cost"]
     span = {"since": "2020-01-01T00:00:00Z", "until": "2100-01-01T00:00:00Z"}
 
@@ -170,19 +172,19 @@ async def test_a_budget_that_would_round_to_zero_is_rejected(client: httpx.Async
 
 @pytest.mark.slow
 async def test_a_stored_budget_that_rounds_to_zero_is_still_evaluated(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     stored = Draft(kind="budget", namespace="", name="tiny", body={"amount": 1e-16, "jobs": ["x"]})
-    door.store.apply(ApplyResources(save=(stored,)))
+    api_node.store.apply(ApplyResources(save=(stored,)))
     await post_ok(client, "rates", {"name": "all", "call": 1})
     await post_ok(client, "budgets", {"name": "tight", "amount": 0.5})
     job = await post_ok(client, "jobs", JOB)
     run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
-    door.begin(run["id"])
-    door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.begin(run["id"])
+    api_node.finish(run["id"])
+    assert api_node.history.wait_for(api_node.store.index, 60)
 
-    (alert,) = BudgetMonitor(door.store.view, door.history, door.clock).current_alerts()
+    (alert,) = BudgetMonitor(api_node.store.view, api_node.history, api_node.clock).current_alerts()
     assert alert.title == "The budget tight is exceeded"
     budgets = (await get_cost(client, "budgets"))["budgets"]
     assert {b["name"]: b["state"] for b in budgets} == {"tiny": "kept", "tight": "exceeded"}

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 
 
 @pytest.mark.slow
 def test_costs_are_shown_explained_exported_and_calibrated(
-    served_door: Door, run: Run, tmp_path: Path
+    served_api_node: ApiNode, run: Run, tmp_path: Path
 ) -> None:
     run(
         "job",
@@ -24,9 +24,9 @@ def test_costs_are_shown_explained_exported_and_calibrated(
     )
     for _ in range(4):
         begun = json.loads(run("job", "trigger", "default/orders", "-o", "json").output)
-        served_door.begin(begun["id"])
-        served_door.finish(begun["id"])
-    assert served_door.history.wait_for(served_door.store.index, 60)
+        served_api_node.begin(begun["id"])
+        served_api_node.finish(begun["id"])
+    assert served_api_node.history.wait_for(served_api_node.store.index, 60)
     assert "1 job without a price" in run("cost", "show").output
     assert "no price applies" in run("cost", "run", begun["id"]).output
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, unescaped_texts
 from tests.kit.tables import table_of
@@ -15,7 +15,7 @@ Usage,2020-01-01T00:00:00Z,2100-01-01T00:00:00Z,USD,{billed},{billed}
 """
 
 
-def finish_a_run(pages: Pages, door: Door, namespace: str = "default") -> None:
+def finish_a_run(pages: Pages, api_node: ApiNode, namespace: str = "default") -> None:
     job = pages.client.jobs.create(
         {
             "name": "orders",
@@ -25,17 +25,19 @@ def finish_a_run(pages: Pages, door: Door, namespace: str = "default") -> None:
         }
     )
     run = pages.client.jobs.trigger(job["id"])
-    door.begin(run["id"])
-    door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.begin(run["id"])
+    api_node.finish(run["id"])
+    assert api_node.history.wait_for(api_node.store.index, 60)
 
 
-def test_first_price_is_requested_once_a_job_has_run(pages: Pages, served_door: Door) -> None:
+def test_first_price_is_requested_once_a_job_has_run(
+    pages: Pages, served_api_node: ApiNode
+) -> None:
     at = pages.open("costs.costs")
     assert not at.exception
     assert [toggle.label for toggle in at.toggle] == ["Look for savings"], "no change to explain"
 
-    finish_a_run(pages, served_door)
+    finish_a_run(pages, served_api_node)
     assert "No prices are set yet" in unescaped_texts(at.run())
     at.selectbox[0].set_value("Lambda, x86, us-east-1")
     pages.client.rates.create({"name": "all", "service": "aws/lambda", "cpus": 4})
@@ -50,8 +52,10 @@ def test_first_price_is_requested_once_a_job_has_run(pages: Pages, served_door: 
 
 
 @pytest.mark.slow
-def test_price_is_calibrated_against_an_uploaded_bill(pages: Pages, served_door: Door) -> None:
-    finish_a_run(pages, served_door)
+def test_price_is_calibrated_against_an_uploaded_bill(
+    pages: Pages, served_api_node: ApiNode
+) -> None:
+    finish_a_run(pages, served_api_node)
     pages.client.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
     bill = BILL.format(billed=pages.client.cost.summary()["total_cost"] * 0.875)
     at = pages.open("costs.costs")
@@ -69,10 +73,10 @@ def test_price_is_calibrated_against_an_uploaded_bill(pages: Pages, served_door:
 
 @pytest.mark.slow
 def test_costs_are_listed_by_job_until_there_are_teams_and_follow_the_namespace(
-    pages: Pages, served_door: Door
+    pages: Pages, served_api_node: ApiNode
 ) -> None:
     for namespace in ("default", "shop"):
-        finish_a_run(pages, served_door, namespace)
+        finish_a_run(pages, served_api_node, namespace)
     pages.client.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
     table = table_of(pages.open("costs.costs"), "cost_table")
     assert sorted(table["Job"]) == ["default/orders", "shop/orders"]

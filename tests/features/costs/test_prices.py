@@ -20,7 +20,7 @@ from app.features.costs.price_books import cloud_services
 from engine.core.clock import to_datetime
 from engine.history.queries.costs import Charge, JobVersionUsage
 from engine.model.kinds.rate import RateSpec
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 VENDORS = {"aws": "aws.amazon.com", "azure": "azure.microsoft.com", "gcp": "cloud.google.com"}
 JOB = {
@@ -33,10 +33,14 @@ CLOUD_RUN_MINUTE = 60 * (4 * 0.0000216 + 8 * 0.0000024)
 
 
 async def total_cost(
-    door: Door, client: httpx.AsyncClient, rate: dict, durations_ms: list[int], attempts: int = 1
+    api_node: ApiNode,
+    client: httpx.AsyncClient,
+    rate: dict,
+    durations_ms: list[int],
+    attempts: int = 1,
 ) -> float:
     """Import runs of the job `a`, and return their cost in dollars."""
-    end = to_datetime(door.clock.now_us()) - timedelta(hours=1)
+    end = to_datetime(api_node.clock.now_us()) - timedelta(hours=1)
     runs = [
         {
             "job_name": "a",
@@ -54,36 +58,40 @@ async def total_cost(
     ):
         response = await client.post(f"/api/v1/{path}", json=body)
         assert response.is_success, response.text
-    assert door.history.wait_for(door.store.index, 60)
-    source = node_cost_source(door.store.view, door.history)
-    now = door.clock.now_us()
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    source = node_cost_source(api_node.store.view, api_node.history)
+    now = api_node.clock.now_us()
     return costs_between(source, now - 7 * 86_400_000_000, now, "UTC").total / DOLLAR
 
 
 async def test_short_cloud_run_jobs_cost_a_minute_each_in_totals_and_plans(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     rate = {"service": "gcp/cloud-run-jobs", "cpus": 4, "memory": 8192}
-    assert round(await total_cost(door, client, rate, [5_000] * 720), 2) == 4.56
-    job = door.store.view.job("default/a")
-    source = node_cost_source(door.store.view, door.history)
-    (plan,) = planned_costs(source, [PlannedJobChange(job, job)], door.clock.now_us())
+    assert round(await total_cost(api_node, client, rate, [5_000] * 720), 2) == 4.56
+    job = api_node.store.view.job("default/a")
+    source = node_cost_source(api_node.store.view, api_node.history)
+    (plan,) = planned_costs(source, [PlannedJobChange(job, job)], api_node.clock.now_us())
     assert plan["after"] == pytest.approx(4.56, abs=0.01)
 
 
 async def test_each_run_is_rounded_and_not_their_average(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    cost = await total_cost(door, client, {"service": "azure/functions", "memory": 130}, [10, 190])
+    cost = await total_cost(
+        api_node, client, {"service": "azure/functions", "memory": 130}, [10, 190]
+    )
     assert cost == pytest.approx((0.1 + 0.19) * 0.25 * 0.000016 + 2 * 0.2e-6)
 
 
 @pytest.mark.slow
 async def test_attempts_whose_durations_are_unknown_still_cost_the_minimum(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     rate = {"service": "gcp/cloud-run-jobs", "cpus": 4, "memory": 8192}
-    assert await total_cost(door, client, rate, [9_000], 3) == pytest.approx(3 * CLOUD_RUN_MINUTE)
+    assert await total_cost(api_node, client, rate, [9_000], 3) == pytest.approx(
+        3 * CLOUD_RUN_MINUTE
+    )
 
 
 @pytest.mark.parametrize(

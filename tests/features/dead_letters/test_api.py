@@ -9,7 +9,7 @@ import pytest
 
 from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.redrives import plan_redrives
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 FAILED = AttemptOutcome.FAILED
 LETTERS, REDRIVES = "/api/v1/dead-letters", "/api/v1/redrives"
@@ -30,17 +30,17 @@ async def job(client: httpx.AsyncClient, name: str, url: str, **more: Any) -> st
 
 
 async def run(
-    door: Door, client: httpx.AsyncClient, job_id: str, outcome: AttemptOutcome = FAILED
+    api_node: ApiNode, client: httpx.AsyncClient, job_id: str, outcome: AttemptOutcome = FAILED
 ) -> str:
     response = await client.post(f"/api/v1/jobs/{job_id}/trigger")
     identity = str(response.json()["data"]["id"])
-    end(door, identity, outcome)
+    end(api_node, identity, outcome)
     return identity
 
 
-def end(door: Door, identity: str, outcome: AttemptOutcome) -> None:
-    door.begin(identity)
-    door.finish(identity, outcome)
+def end(api_node: ApiNode, identity: str, outcome: AttemptOutcome) -> None:
+    api_node.begin(identity)
+    api_node.finish(identity, outcome)
 
 
 async def letters(client: httpx.AsyncClient, **params: Any) -> dict[str, Any]:
@@ -54,11 +54,11 @@ def ids(found: dict[str, Any]) -> list[str]:
 
 
 async def test_failed_run_is_listed_until_it_is_replayed_successfully(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     a = await job(client, "a", "https://one.test/a")
     b = await job(client, "b", "https://two.test/b", namespace="ops")
-    first, second, third = [await run(door, client, job_id) for job_id in (a, b, b)]
+    first, second, third = [await run(api_node, client, job_id) for job_id in (a, b, b)]
     listed = await letters(client)
     assert ids(listed) == [third, second, first]
     assert [(target["target"], target["runs"]) for target in listed["targets"]] == [
@@ -67,24 +67,24 @@ async def test_failed_run_is_listed_until_it_is_replayed_successfully(
     ]
     assert ids(await letters(client, target="one.test:443")) == [first]
     assert ids(await letters(client, namespace="ops", job="ops/b")) == [third, second]
-    await run(door, client, a, AttemptOutcome.SUCCESS)
+    await run(api_node, client, a, AttemptOutcome.SUCCESS)
     assert ids(await letters(client, recovered=True)) == [first]
     assert ids(await letters(client, recovered=False)) == [third, second]
     response = await client.post(f"/api/v1/executions/{second}/replay")
     replay = response.json()["data"]["replay_execution_id"]
     assert ids(await letters(client)) == [third, first], "it is under way"
-    end(door, replay, FAILED)
+    end(api_node, replay, FAILED)
     assert ids(await letters(client)) == [replay, third, first], "it stands for what it replays"
     response = await client.post(f"/api/v1/executions/{replay}/replay")
-    end(door, response.json()["data"]["replay_execution_id"], AttemptOutcome.SUCCESS)
+    end(api_node, response.json()["data"]["replay_execution_id"], AttemptOutcome.SUCCESS)
     assert ids(await letters(client)) == [third, first]
 
 
 async def test_dead_letters_are_redriven_once_and_oldest_first(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     a = await job(client, "a", "https://one.test/a")
-    failed = [await run(door, client, a) for _ in range(3)]
+    failed = [await run(api_node, client, a) for _ in range(3)]
     body = {"target": "one.test:443", "per_minute": 30, "note": "fixed"}
     dry_run = await client.post(REDRIVES, json=body, params={"dry_run": "true"})
     assert (dry_run.status_code, dry_run.json()["data"]["lasts"]) == (200, "6s")
@@ -96,9 +96,9 @@ async def test_dead_letters_are_redriven_once_and_oldest_first(
     assert (redrive["total"], redrive["left"], redrive["state"]) == (3, 3, "running")
     assert (await client.post(REDRIVES, json=body, headers=key)).json()["data"] == redrive
     assert (await letters(client))["total"] == 0
-    view = door.store.view
+    view = api_node.store.view
     for command in plan_redrives(view, epoch=view.epoch, now=view.now_us):
-        door.store.apply(command)
+        api_node.store.apply(command)
     assert [execution.replay_of for execution in view.open_executions()] == failed[:1]
     stopped = await client.delete(f"{REDRIVES}/{redrive['id']}")
     assert stopped.json()["data"]["state"] == "cancelled"
@@ -125,10 +125,10 @@ async def test_invalid_redrive_request_is_rejected_with_its_field(
 
 
 async def test_run_that_is_not_a_dead_letter_cannot_be_redriven(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     a = await job(client, "a", "https://one.test/a")
-    good = await run(door, client, a, AttemptOutcome.SUCCESS)
+    good = await run(api_node, client, a, AttemptOutcome.SUCCESS)
     response = await client.post(REDRIVES, json={"executions": [good, "exe_none"]})
     assert response.status_code == 404, response.text
     assert (await client.delete(f"{REDRIVES}/rdr_none")).status_code == 404

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 from engine.model.runs.execution import AttemptOutcome
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 
 JOB = {
@@ -17,14 +17,16 @@ JOB = {
 }
 
 
-def test_failed_run_is_listed_and_redriven(run: Run, served_door: Door, tmp_path: Path) -> None:
+def test_failed_run_is_listed_and_redriven(
+    run: Run, served_api_node: ApiNode, tmp_path: Path
+) -> None:
     (tmp_path / "job.json").write_text(json.dumps(JOB))
     created = run("job", "create", "-f", str(tmp_path / "job.json"))
     assert created.exit_code == 0, created.output
     assert run("job", "trigger", "default/a").exit_code == 0
-    [execution] = served_door.store.view.open_executions()
-    served_door.begin(execution.id)
-    served_door.finish(execution.id, AttemptOutcome.FAILED)
+    [execution] = served_api_node.store.view.open_executions()
+    served_api_node.begin(execution.id)
+    served_api_node.finish(execution.id, AttemptOutcome.FAILED)
     letters = json.loads(run("dead-letter", "list", "--output", "json").output)
     assert [letter["execution_id"] for letter in letters] == [execution.id]
     counted = run("dead-letter", "list", "--by-target").output

@@ -8,14 +8,14 @@ import pytest
 from analytics.demo import facts
 from app.features.demo.api import history_jobs
 from engine.model.jobs.document import parse_job
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 DEMO = "/api/v1/demo"
 
 
-async def count(door: Door, label: str) -> int:
-    assert door.history.wait_for(door.store.index, 120)
-    with door.history.cursor() as db:
+async def count(api_node: ApiNode, label: str) -> int:
+    assert api_node.history.wait_for(api_node.store.index, 120)
+    with api_node.history.cursor() as db:
         row = db.execute(
             "SELECT count(*) FROM executions WHERE node_id = ?", [f"import:{label}"]
         ).fetchone()
@@ -23,7 +23,7 @@ async def count(door: Door, label: str) -> int:
 
 
 async def test_loading_the_demo_again_does_not_duplicate_history(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     first = (await client.post(f"{DEMO}?history=3d")).json()["data"]
     past = first["history"]
@@ -32,34 +32,34 @@ async def test_loading_the_demo_again_does_not_duplicate_history(
     assert second["created"] == 0
     assert second["history"]["label"] == past["label"]
     assert second["history"]["imported"] == 516
-    assert await count(door, past["label"]) == 4 * 516
+    assert await count(api_node, past["label"]) == 4 * 516
 
 
 async def test_demo_jobs_are_disabled_and_labelled_as_synthetic(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post(f"{DEMO}?history=1d")
     jobs = (await client.get("/api/v1/jobs?tag=synthetic:true&limit=100")).json()["data"]["jobs"]
     assert {job["name"] for job in jobs} == {job.name for job in facts.JOBS}
     assert not any(job["enabled"] for job in jobs)
     assert all("SYNTHETIC" in job["description"] for job in jobs)
-    assert door.history.wait_for(door.store.index, 120)
+    assert api_node.history.wait_for(api_node.store.index, 120)
     runs = (await client.get("/api/v1/jobs/demo/report-build/executions")).json()["data"]
     assert runs["total"] == 24
 
 
 @pytest.mark.slow
 async def test_a_cleared_demo_leaves_no_runs_and_a_new_demo_gets_its_own(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     old = (await client.post(f"{DEMO}?history=1d")).json()["data"]["history"]
     cleared = (await client.delete(DEMO)).json()["data"]
     assert cleared["history"] == "deleted"
-    assert await count(door, old["label"]) == 0
+    assert await count(api_node, old["label"]) == 0
     new = (await client.post(f"{DEMO}?history=1d")).json()["data"]["history"]
     assert new["label"] != old["label"]
     assert new["imported"] == 516
-    assert await count(door, new["label"]) == 516
+    assert await count(api_node, new["label"]) == 516
     runs = (await client.get("/api/v1/jobs/demo/report-build/executions")).json()["data"]
     assert runs["total"] == 24
 

@@ -9,15 +9,15 @@ import httpx
 import pytest
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.sizes import sampled
 
 LOAD = "/api/v1/demo?company=true&history=1d"
 JOB = {"schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
 
-def contents(door: Door) -> list[Any]:
-    view = door.store.view
+def contents(api_node: ApiNode) -> list[Any]:
+    view = api_node.store.view
     return [*view.jobs(), *view.resources(), *view.calendars(), *view.saved_queries()]
 
 
@@ -39,10 +39,10 @@ def contents(door: Door) -> list[Any]:
     ),
 )
 async def test_a_users_own_name_is_neither_taken_over_nor_cleared(
-    door: Door, client: httpx.AsyncClient, path: str, document: dict[str, Any], conflict: str
+    api_node: ApiNode, client: httpx.AsyncClient, path: str, document: dict[str, Any], conflict: str
 ) -> None:
     assert (await client.post(f"/api/v1/{path}", json=document)).status_code == 201
-    before = contents(door)
+    before = contents(api_node)
     response = await client.post(LOAD)
     assert response.status_code == 409
     assert conflict in response.json()["error"]["message"]
@@ -50,18 +50,18 @@ async def test_a_users_own_name_is_neither_taken_over_nor_cleared(
         "deleted": 0,
         "history": "stays",
     }
-    assert contents(door) == before
+    assert contents(api_node) == before
 
 
 async def test_a_caller_without_a_permission_is_refused(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         role = {"name": "almost-admin", "permissions": ["*"], "denied": ["budget:create"]}
         await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))
         developer = await issue_key(client, "developer", ["developer"], "demo-shop")
         almost_admin = await issue_key(client, "almost", ["almost-admin"])
-        before = contents(door)
+        before = contents(api_node)
         for headers, missing in ((developer, "it needs"), (almost_admin, "needs budget:create")):
             response = await client.post(LOAD, headers=headers)
             assert response.status_code == 403
             assert missing in response.json()["error"]["message"]
-        assert contents(door) == before
+        assert contents(api_node) == before

@@ -1,7 +1,7 @@
 """Tests the EventBridge Scheduler API in memory. `test_integration.py` uses boto3 and SQS."""
 
 from app.config.load import load_config
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 SCHEDULE = {
     "ScheduleExpression": "cron(0 6 ? * MON-FRI *)",
@@ -25,7 +25,7 @@ CONNECTION = {
 
 async def test_a_schedule_becomes_a_job_and_is_read_and_deleted(tmp_path):
     config = load_config(None, {"server": {"eventbridge": {"sqs": "default/aws"}}})
-    async with scratch_door(tmp_path, config) as (door, client):
+    async with scratch_api_node(tmp_path, config) as (api_node, client):
         assert (await client.post("/api/v1/connections", json=CONNECTION)).is_success
         created = await client.post("/aws/schedules/orders", json=SCHEDULE)
         assert created.is_success, created.text
@@ -35,4 +35,4 @@ async def test_a_schedule_becomes_a_job_and_is_read_and_deleted(tmp_path):
         assert schedule["ScheduleExpression"] == SCHEDULE["ScheduleExpression"]
         assert schedule["Target"]["Arn"] == SCHEDULE["Target"]["Arn"]
         assert (await client.delete("/aws/schedules/orders")).is_success
-        assert not door.store.view.jobs()
+        assert not api_node.store.view.jobs()

@@ -10,7 +10,7 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages import Command, Result
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.executions import TriggerJob
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 JOB = {
     "name": "nightly",
@@ -26,24 +26,24 @@ async def trigger(client: httpx.AsyncClient, ref: str = "default/nightly") -> st
     return str(response.json()["data"]["id"])
 
 
-def run_all(door: Door) -> None:
+def run_all(api_node: ApiNode) -> None:
     """Run every pending run to success."""
-    for execution in door.store.view.open_executions():
-        door.begin(execution.id)
-        door.finish(execution.id)
+    for execution in api_node.store.view.open_executions():
+        api_node.begin(execution.id)
+        api_node.finish(execution.id)
 
 
 async def test_a_triggered_run_is_pending_then_recorded_with_its_steps(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     identity = await trigger(client)
     url = f"/api/v1/jobs/default/nightly/executions/{identity}"
     assert (await client.get(url)).json()["data"]["status"] == "pending"
-    door.begin(identity)
+    api_node.begin(identity)
     running = (await client.get(url)).json()["data"]
     assert (running["status"], running["job_version"]) == ("running", 1)
-    door.finish(identity)
+    api_node.finish(identity)
     data = (await client.get(f"/api/v1/executions/{identity}")).json()["data"]
     assert data["status"] == "success"
     assert data["duration"] == 1_500_000
@@ -52,18 +52,20 @@ async def test_a_triggered_run_is_pending_then_recorded_with_its_steps(
 
 
 async def test_trigger_with_wait_returns_the_finished_run(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
 
     added = asyncio.Event()
-    door.store.subscribe(lambda committed: added.set() if committed.kind == "TriggerJob" else None)
+    api_node.store.subscribe(
+        lambda committed: added.set() if committed.kind == "TriggerJob" else None
+    )
 
     async def run() -> None:
         await added.wait()
-        identity = door.store.view.open_executions()[0].id
-        door.begin(identity)
-        door.finish(identity)
+        identity = api_node.store.view.open_executions()[0].id
+        api_node.begin(identity)
+        api_node.finish(identity)
 
     task = asyncio.create_task(run())
     response = await client.post("/api/v1/jobs/default/nightly/trigger?wait=30s")
@@ -81,14 +83,14 @@ async def test_trigger_returns_202_when_the_wait_times_out(client: httpx.AsyncCl
 
 @pytest.mark.slow
 async def test_pagination_lists_each_open_and_finished_run_once(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     ids = [await trigger(client) for _ in range(7)]
     for identity in ids[:4]:
-        door.begin(identity)
-        door.finish(identity)
-    assert door.history.wait_for(door.store.index, 120)
+        api_node.begin(identity)
+        api_node.finish(identity)
+    assert api_node.history.wait_for(api_node.store.index, 120)
     for limit in (1, 2, 3, 5, 20):
         listed: list[str] = []
         cursor = ""
@@ -106,11 +108,11 @@ async def test_pagination_lists_each_open_and_finished_run_once(
     assert running["total"] == 3
 
 
-async def test_a_finished_run_is_replayed(door: Door, client: httpx.AsyncClient) -> None:
+async def test_a_finished_run_is_replayed(api_node: ApiNode, client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     identity = await trigger(client)
-    door.begin(identity)
-    door.finish(identity, AttemptOutcome.SUCCESS)
+    api_node.begin(identity)
+    api_node.finish(identity, AttemptOutcome.SUCCESS)
     url = f"/api/v1/jobs/default/nightly/executions/{identity}/replay"
     data = (await client.post(url)).json()["data"]
     assert data["original_execution_id"] == identity
@@ -119,18 +121,20 @@ async def test_a_finished_run_is_replayed(door: Door, client: httpx.AsyncClient)
     assert replay["replay_of"] == identity
 
 
-async def test_a_run_is_replayed_with_a_change(door: Door, client: httpx.AsyncClient) -> None:
+async def test_a_run_is_replayed_with_a_change(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     identity = await trigger(client)
-    door.begin(identity)
-    door.finish(identity, AttemptOutcome.SUCCESS)
+    api_node.begin(identity)
+    api_node.finish(identity, AttemptOutcome.SUCCESS)
     url = f"/api/v1/executions/{identity}/replay"
     change = {"url": "http://127.0.0.1:9/other", "timeout": "7s"}
     data = (await client.post(url, json={"change": change})).json()["data"]
     replay = data["replay_execution_id"]
     read = (await client.get(f"/api/v1/executions/{replay}")).json()["data"]
-    door.begin(replay)
-    door.finish(replay)
+    api_node.begin(replay)
+    api_node.finish(replay)
     ended = (await client.get(f"/api/v1/executions/{replay}")).json()["data"]
     for run in (read, ended):
         assert run["change"] == change
@@ -144,12 +148,12 @@ async def test_a_run_is_replayed_with_a_change(door: Door, client: httpx.AsyncCl
 
 
 async def test_invalid_replay_change_is_rejected_with_its_field(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     identity = await trigger(client)
-    door.begin(identity)
-    door.finish(identity, AttemptOutcome.SUCCESS)
+    api_node.begin(identity)
+    api_node.finish(identity, AttemptOutcome.SUCCESS)
     url = f"/api/v1/executions/{identity}/replay"
     for body, field in (({"change": {"url": "x"}}, "change.url"), ({"chnage": {}}, "chnage")):
         response = await client.post(url, json=body)
@@ -178,89 +182,89 @@ async def test_cancel_with_the_same_idempotency_key_returns_the_first_response(
 
 
 async def test_cancel_succeeds_while_the_history_is_behind(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     identity = await trigger(client)
     before = (await client.get(f"/api/v1/executions/{identity}")).json()["data"]
-    monkeypatch.setattr(door.history, "wait_for", lambda *_: False)
-    monkeypatch.setattr(door.queries, "execution", lambda _: None)
+    monkeypatch.setattr(api_node.history, "wait_for", lambda *_: False)
+    monkeypatch.setattr(api_node.queries, "execution", lambda _: None)
     response = await client.post(f"/api/v1/executions/{identity}/cancel")
     assert response.status_code == 200
     cancelled = response.json()["data"]
     assert cancelled["status"] == "cancelled"
     assert cancelled.items() <= (before | {"status": "cancelled"}).items()
-    assert door.store.view.execution(identity) is None
+    assert api_node.store.view.execution(identity) is None
 
 
 async def test_run_unknown_to_a_lagging_node_can_be_cancelled(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
-    propose = door.store.propose
+    propose = api_node.store.propose
 
     async def behind(command: Command, **options: Any) -> Result:
         """Apply an entry committed elsewhere just before this node's own proposal."""
-        door.store.apply(TriggerJob(job_id=job, execution_id="exe_elsewhere"))
+        api_node.store.apply(TriggerJob(job_id=job, execution_id="exe_elsewhere"))
         return await propose(command, **options)
 
-    monkeypatch.setattr(door.store, "propose", behind)
+    monkeypatch.setattr(api_node.store, "propose", behind)
     response = await client.post("/api/v1/executions/exe_elsewhere/cancel")
     assert (response.status_code, response.json()["data"]["status"]) == (200, "cancelled")
 
 
 async def test_run_unknown_to_a_lagging_node_can_be_replayed(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
-    propose = door.store.propose
+    propose = api_node.store.propose
 
     async def behind(command: Command, **options: Any) -> Result:
         if isinstance(command, Barrier):
-            door.store.apply(TriggerJob(job_id=job, execution_id="exe_elsewhere"))
-            run_all(door)
+            api_node.store.apply(TriggerJob(job_id=job, execution_id="exe_elsewhere"))
+            run_all(api_node)
         return await propose(command, **options)
 
-    monkeypatch.setattr(door.store, "propose", behind)
+    monkeypatch.setattr(api_node.store, "propose", behind)
     response = await client.post("/api/v1/executions/exe_elsewhere/replay")
     assert response.status_code == 200, response.text
 
 
 @pytest.mark.parametrize("is_replay", [False, True])
 async def test_request_with_an_evicted_idempotency_key_does_not_run_again(
-    door: Door, client: httpx.AsyncClient, is_replay: bool, few_remembered_requests: int
+    api_node: ApiNode, client: httpx.AsyncClient, is_replay: bool, few_remembered_requests: int
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     url = "/api/v1/jobs/default/nightly/trigger"
     if is_replay:
         url = f"/api/v1/executions/{await trigger(client)}/replay"
-        run_all(door)
+        run_all(api_node)
     first = await client.post(url, headers={"Idempotency-Key": "once"})
-    run_all(door)
+    run_all(api_node)
     for number in range(few_remembered_requests):
-        door.store.apply(Barrier(), request_id=f"r{number}")
-    assert door.history.wait_for(door.store.index, 120)
+        api_node.store.apply(Barrier(), request_id=f"r{number}")
+    assert api_node.history.wait_for(api_node.store.index, 120)
     repeated = await client.post(url, headers={"Idempotency-Key": "once"})
     assert (repeated.status_code, repeated.json()) == (first.status_code, first.json())
-    assert door.store.view.open_executions() == []
+    assert api_node.store.view.open_executions() == []
     runs = (await client.get("/api/v1/executions")).json()["data"]["total"]
     assert runs == 1 + is_replay
 
 
 async def test_request_with_an_evicted_idempotency_key_waits_for_the_history(
-    door: Door, client: httpx.AsyncClient, few_remembered_requests: int
+    api_node: ApiNode, client: httpx.AsyncClient, few_remembered_requests: int
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     url, once = "/api/v1/jobs/default/nightly/trigger", {"Idempotency-Key": "once"}
     first = await client.post(url, headers=once)
-    with door.history.writer._writing:
-        run_all(door)
+    with api_node.history.writer._writing:
+        run_all(api_node)
         for number in range(few_remembered_requests):
-            door.store.apply(Barrier(), request_id=f"r{number}")
+            api_node.store.apply(Barrier(), request_id=f"r{number}")
         repeated = asyncio.create_task(client.post(url, headers=once))
         await asyncio.sleep(0.3)
     assert (await repeated).json() == first.json()
-    assert door.store.view.open_executions() == []
+    assert api_node.store.view.open_executions() == []
 
 
 async def test_an_execution_belongs_to_its_job(client: httpx.AsyncClient) -> None:
@@ -271,12 +275,14 @@ async def test_an_execution_belongs_to_its_job(client: httpx.AsyncClient) -> Non
     assert response.status_code == 404
 
 
-async def test_runs_are_filtered_by_time_range(door: Door, client: httpx.AsyncClient) -> None:
+async def test_runs_are_filtered_by_time_range(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     over, running = await trigger(client), await trigger(client)
-    door.begin(over)
-    door.finish(over)
-    assert door.history.wait_for(door.store.index, 120)
+    api_node.begin(over)
+    api_node.finish(over)
+    assert api_node.history.wait_for(api_node.store.index, 120)
 
     async def found(**params: str) -> set[str]:
         data = (await client.get("/api/v1/executions", params=params)).json()["data"]
@@ -292,11 +298,11 @@ async def test_runs_are_filtered_by_time_range(door: Door, client: httpx.AsyncCl
 
 
 async def test_a_jobs_runs_include_one_that_has_just_finished(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     for _ in range(5):
         identity = await trigger(client)
-        run_all(door)
+        run_all(api_node)
         page = (await client.get("/api/v1/jobs/default/nightly/executions")).json()["data"]
         assert [run["id"] for run in page["executions"][:1]] == [identity]

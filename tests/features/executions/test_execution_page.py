@@ -68,7 +68,7 @@ def test_only_an_open_run_can_be_cancelled_and_it_needs_confirmation(node: PageN
     job = node.create_job("cancelled")
     run = node.client.jobs.trigger(job["id"])["id"]
     assert "Cancel now" in buttons(show(node, run))
-    node.door.begin(run)
+    node.api_node.begin(run)
     app = show(node, run)
     assert "is not undone" in texts(app)
     node.start_run(node.create_job("newer"))
@@ -85,7 +85,7 @@ def test_finished_run_cannot_be_cancelled(node: PageNode, status: str) -> None:
 
 
 def test_failed_run_shows_its_error_as_text_and_links_to_its_trace(node: PageNode) -> None:
-    run, now_us = node.start_run(node.create_job("beacon")), node.door.store.now_us()
+    run, now_us = node.start_run(node.create_job("beacon")), node.api_node.store.now_us()
     result = AttemptResult(
         execution_id=run,
         attempt=1,
@@ -94,7 +94,7 @@ def test_failed_run_shows_its_error_as_text_and_links_to_its_trace(node: PageNod
         finished_us=now_us,
         error="![x](http://127.0.0.1:9/pixel)",
     )
-    node.door.store.apply(RecordExecutions(results=(result,)))
+    node.api_node.store.apply(RecordExecutions(results=(result,)))
     node.wait_for_history()
     app = show(node, run)
     assert "![x](" not in texts(app)

@@ -40,13 +40,13 @@ def command(node: PageNode, name: str, attempts: int = 1) -> Any:
 
 
 def write_log(node: PageNode, run: str, attempt: int, text: str, end: bytes = END) -> None:
-    frames = encode_text(text.encode(), node.door.store.now_us(), Stream.STDOUT)
-    node.door.services.context.dispatch.logs.append(LogId(run, attempt), frames + end)
+    frames = encode_text(text.encode(), node.api_node.store.now_us(), Stream.STDOUT)
+    node.api_node.services.context.dispatch.logs.append(LogId(run, attempt), frames + end)
 
 
 def logged_run(node: PageNode, job: Any, log: str, **report: Any) -> str:
     """Finish the first attempt of a new run, which fails if it reports a cause."""
-    run, now_us = node.start_run(job), node.door.store.now_us()
+    run, now_us = node.start_run(job), node.api_node.store.now_us()
     write_log(node, run, 1, log)
     has_failed = "cause_line" in report
     result = AttemptResult(
@@ -58,7 +58,7 @@ def logged_run(node: PageNode, job: Any, log: str, **report: Any) -> str:
         error="exit status 3" if has_failed else "",
         report=AttemptReport(log=LogSummary(size_bytes=len(log)), **report),
     )
-    node.door.store.apply(RecordExecutions(results=(result,)))
+    node.api_node.store.apply(RecordExecutions(results=(result,)))
     node.wait_for_history()
     return run
 
@@ -117,7 +117,7 @@ def test_viewer_reaches_a_line_among_very_long_ones(node: PageNode) -> None:
 
 def test_running_attempt_is_shown_until_another_is_selected(node: PageNode) -> None:
     run = failed_run(node, command(node, "retried", attempts=2))
-    node.door.begin(run)
+    node.api_node.begin(run)
     assert "No output yet" in texts(node.pages.open(RUN, id=run))
     write_log(node, run, 2, "42 %", end=b"")
     app = node.pages.open(RUN, id=run, line="1")
@@ -191,7 +191,7 @@ def test_a_failure_links_only_to_a_fix_that_exists(node: PageNode) -> None:
 
     known = logged_run(node, command(node, "full"), "", cause_line="No space left on device")
     unknown = logged_run(node, command(node, "odd"), "", cause_line="KeyError: 'day'")
-    slow, now_us = node.start_run(command(node, "slow")), node.door.store.now_us()
+    slow, now_us = node.start_run(command(node, "slow")), node.api_node.store.now_us()
     result = AttemptResult(
         execution_id=slow,
         attempt=1,
@@ -200,7 +200,7 @@ def test_a_failure_links_only_to_a_fix_that_exists(node: PageNode) -> None:
         finished_us=now_us,
         error="did not finish",
     )
-    node.door.store.apply(RecordExecutions(results=(result,)))
+    node.api_node.store.apply(RecordExecutions(results=(result,)))
     node.wait_for_history()
     assert links_of(known) == {"Show suggested fixes"}
     assert links_of(unknown) == set()

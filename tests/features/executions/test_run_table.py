@@ -28,7 +28,7 @@ def runs(node: PageNode, **params: str) -> Table:
 def test_search_finds_the_error_line_that_is_shown(node: PageNode) -> None:
     job = node.create_job("dump", namespace="search")
     failed, response = node.start_run(job), '{"message": "No space left on device"}'
-    node.door.finish(failed, AttemptOutcome.FAILED, response, error="HTTP 500")
+    node.api_node.finish(failed, AttemptOutcome.FAILED, response, error="HTTP 500")
     colored = node.finished_run(job, response="\x1b[31mERROR\x1b[0m: Größe")
     assert runs(node, executions_q="ERROR: Größe").ids == [colored]
     node.finished_run(job, AttemptOutcome.SUCCESS, response="no space left, but never mind")
@@ -41,7 +41,7 @@ def test_all_runs_are_sorted_by_duration_across_pages(node: PageNode) -> None:
     job, ids = node.create_job("timed", namespace="sorted"), {}
     for seconds in (9, 100, 20):
         ids[seconds] = node.start_run(job)
-        node.door.finish(ids[seconds], took_us=seconds * SECOND_US)
+        node.api_node.finish(ids[seconds], took_us=seconds * SECOND_US)
     running = node.start_run(job)
     node.wait_for_history()
     expected = [running, ids[100], ids[20], ids[9]]
@@ -63,7 +63,7 @@ def test_the_selected_runs_are_rerun_while_others_fail(node: PageNode) -> None:
 
 
 def redriven(node: PageNode) -> list[str]:
-    return [run for run, _ in node.door.store.view.redrives()[-1].runs]
+    return [run for run, _ in node.api_node.store.view.redrives()[-1].runs]
 
 
 def test_work_that_a_colleague_has_rerun_is_not_repeated(node: PageNode) -> None:
@@ -72,21 +72,21 @@ def test_work_that_a_colleague_has_rerun_is_not_repeated(node: PageNode) -> None
     node.finished_run(other, AttemptOutcome.SUCCESS)
     app = runs(node, ns="twice").act("Run again")
     rerun = node.client.executions.replay(repaired)["replay_execution_id"]
-    node.door.begin(rerun)
-    node.door.finish(rerun)
+    node.api_node.begin(rerun)
+    node.api_node.finish(rerun)
     assert "on the Work page" in app.warning[0].value
     shown = texts(press(app, "Run 3 again"))
     assert "Running 2 again" in shown
     assert "already run again" in shown
     assert sorted(redriven(node)) == sorted(failed)
-    assert not node.door.store.view.open_executions(other["id"])
+    assert not node.api_node.store.view.open_executions(other["id"])
 
 
 def test_a_run_that_ends_before_it_is_cancelled_is_reported(node: PageNode) -> None:
     jobs = [node.create_job(name, namespace="cancel") for name in "abc"]
     ends, cancelled = (node.start_run(job) for job in jobs[:2])
     app = runs(node, ns="cancel").act("Cancel")
-    node.door.finish(ends, AttemptOutcome.SUCCESS)
+    node.api_node.finish(ends, AttemptOutcome.SUCCESS)
     later = node.start_run(jobs[2])
     shown = texts(press(app, "Cancel 2 runs"))
     assert "1 run cancelled" in shown

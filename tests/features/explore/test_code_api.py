@@ -20,8 +20,8 @@ async def stored_code(client, pandas):
     return {"digest": digest}
 
 
-async def test_the_package_of_the_runs_with_a_low_metric_is_named(door, client):
-    job = Job(door, client)
+async def test_the_package_of_the_runs_with_a_low_metric_is_named(api_node, client):
+    job = Job(api_node, client)
     document = {"name": "load", "schedule": "@yearly", "command": "load", "inputs": {"area": "eu"}}
     for method, path, pandas, auc in (
         ("POST", "jobs", "2.2", 0.9),
@@ -31,8 +31,8 @@ async def test_the_package_of_the_runs_with_a_low_metric_is_named(door, client):
         await job.call(method, path, document | {"code": code})
         for _ in range(8):
             await job.run(inputs={"area": "us"}, auc=auc, model="forest")
-    assert door.history.wait_for(door.store.index, 60)
-    door.export()
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    api_node.export()
     view = {"view": {"measure": "metric:auc"}}
     found = await job.call("POST", "explore/selection", view | {"selection": {"value": [0, 0.7]}})
     (lead,) = found["differences"]

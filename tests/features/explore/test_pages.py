@@ -28,7 +28,7 @@ def node(tmp_path_factory):
         ]
         node.client.import_history({"label": "old", "executions": runs})
         node.wait_for_history()
-        node.door.export()
+        node.api_node.export()
         yield node
 
 

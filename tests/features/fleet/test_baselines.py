@@ -54,7 +54,7 @@ class Member:
         return handle
 
     def permits(self, name: str) -> int | None:
-        semaphore = self.served.door.store.view.resource(f"semaphore/default/{name}")
+        semaphore = self.served.api_node.store.view.resource(f"semaphore/default/{name}")
         return semaphore and semaphore.body["permits"]
 
     def set_permits(self, name: str, permits: int) -> None:
@@ -69,7 +69,7 @@ class Fleet:
     """The managing node. `name` is the name of the test's baseline and of its semaphore."""
 
     def __init__(self, served: ServedNode, client: ApiClient):
-        self.served, self.door, self.client = served, served.door, client
+        self.served, self.api_node, self.client = served, served.api_node, client
         self.name = f"house{next(NUMBERS)}"
 
     def join(self, name: str, url: str, **fields: Any) -> None:
@@ -97,7 +97,7 @@ class Fleet:
 
     async def poll(self) -> dict[str, str]:
         """Poll every member once as a new leader, and return the baseline's states."""
-        door, context = self.door, self.door.context
+        api_node, context = self.api_node, self.api_node.context
         states = context.get(fleet_states)
         done = set[str]()
 
@@ -106,12 +106,12 @@ class Fleet:
                 await super().enforce(key, *rest)
                 done.add(key.rpartition("/")[2])
 
-        enforcer = Watched(context.view, door.gate, states, door.clock)
+        enforcer = Watched(context.view, api_node.gate, states, api_node.clock)
         states.clear()
         task = asyncio.create_task(
             FleetMonitor(
                 "chronos-1",
-                door.store,
+                api_node.store,
                 states,
                 context.get(cluster_connector),
                 enforcer,
@@ -134,9 +134,9 @@ class Fleet:
         return CliRunner().invoke(app, words, input=stdin, env=env, catch_exceptions=False)
 
     async def store(self, key: str, own: Json) -> None:
-        resource = self.door.store.view.resource(key)
+        resource = self.api_node.store.view.resource(key)
         assert resource is not None
-        await self.door.gate.resources.save_internal_data(
+        await self.api_node.gate.resources.save_internal_data(
             resource, own, actor="old", request_id="", comment=""
         )
 
@@ -360,7 +360,7 @@ async def test_removed_documents_are_deleted_once_nothing_uses_them(
 async def test_a_member_is_synced_only_if_that_was_observed(fleet: Fleet, eu: Member) -> None:
     fleet.push(fleet.semaphore(2))
     assert await fleet.poll() == {"eu": "synced"}
-    fleet.door.context.get(fleet_states).clear()
+    fleet.api_node.context.get(fleet_states).clear()
     assert fleet.states() == {"eu": "unknown"}, "a new leader has observed nothing"
     assert "not checked" in fleet.status()["eu"]["why"]
     for hook, reason in (
@@ -382,7 +382,9 @@ async def test_a_timeout_while_enforcing_is_reported_with_its_own_limit(
     monkeypatch.setattr(BaselineEnforcer, "enforce", hang)
     monkeypatch.setattr(observer, "ENFORCE_TIMEOUT_S", 0.01)
     await fleet.poll()
-    assert fleet.door.context.get(fleet_states).by_name["eu"].error == "no response within 0.01 s"
+    assert (
+        fleet.api_node.context.get(fleet_states).by_name["eu"].error == "no response within 0.01 s"
+    )
 
 
 async def test_write_without_an_effect_is_reported_as_drift(fleet: Fleet, eu: Member) -> None:
@@ -466,10 +468,10 @@ async def test_a_new_leader_does_not_count_an_outage_as_proof(
     fleet: Fleet, eu: Member, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(observer, "RECORD_UNHEALTHY_INTERVAL_US", 0)
-    door, services = fleet.door, fleet.door.services
+    api_node, services = fleet.api_node, fleet.api_node.services
     leader = FleetMonitor(
         "chronos-1",
-        door.store,
+        api_node.store,
         services.context.get(fleet_states),
         services.context.get(cluster_connector),
         None,
@@ -478,7 +480,7 @@ async def test_a_new_leader_does_not_count_an_outage_as_proof(
     await leader._note(services.view.resources("cluster"))
     eu.hook = unavailable
     await fleet.poll()
-    outage_us = door.clock.now_us()
+    outage_us = api_node.clock.now_us()
     await leader._note(services.view.resources("cluster"))
     eu.hook = lambda _: None
     await fleet.poll()
@@ -515,7 +517,7 @@ async def test_the_guide_works_as_written(
         assert re.search(rf"eu +healthy .* {VERSION}", output["fleet status"])
         assert output["fleet next"] == "eu\n"
         assert re.search(r"eu +synced", output["baseline status"])
-        assert member.door.store.view.job("default/tidy").enabled
+        assert member.api_node.store.view.job("default/tidy").enabled
 
         viewer = fleet.run("--url", member.url, "key", "create", "reader", "--role", "viewer")
         fleet.run("connection", "set", "eu", "--password", stdin=viewer.stdout)

@@ -43,7 +43,7 @@ def test_fleet_next_reports_the_cluster_to_upgrade(run: Run, served: ServedNode)
     waits = run("fleet", "next")
     assert waits.exit_code == 1
     assert "it is new" in waits.output
-    states, now = served.door.context.get(fleet_states), served.door.clock.now_us()
+    states, now = served.api_node.context.get(fleet_states), served.api_node.clock.now_us()
     states.by_name["eu"] = ClusterState(0, 0)
     states.record_response("eu", HEALTH)
     assert "3/3" in run("fleet", "status").output

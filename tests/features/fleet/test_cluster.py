@@ -19,8 +19,8 @@ from app.features.fleet.states import GRACE_US, fleet_states
 from app.node.remote_clusters import ClusterClient, cluster_connector
 from tests.features.fleet.members import members
 from tests.kit.access import ADMIN, config_with_auth
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, job, wait_for
-from tests.kit.door import Door, open_door
 from tests.kit.served import ServedNode
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -47,17 +47,17 @@ async def until(fetch: Callable[[], Awaitable[T]], holds: Callable[[T], bool]) -
 class ControlNode:
     """A leader node that monitors other clusters."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient):
-        self.door, self.client = door, client
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient):
+        self.api_node, self.client = api_node, client
 
     def observer(self) -> FleetMonitor:
-        door, services = self.door, self.door.services
+        api_node, services = self.api_node, self.api_node.services
         keeper = BaselineEnforcer(
-            services.view, door.gate, services.context.get(fleet_states), door.clock
+            services.view, api_node.gate, services.context.get(fleet_states), api_node.clock
         )
         return FleetMonitor(
             "chronos-1",
-            door.store,
+            api_node.store,
             services.context.get(fleet_states),
             services.context.get(cluster_connector),
             keeper,
@@ -96,8 +96,8 @@ class ControlNode:
 
 @asynccontextmanager
 async def monitoring_node(folder: Path) -> AsyncIterator[ControlNode]:
-    async with open_door(folder) as (door, client):
-        control = ControlNode(door, client)
+    async with open_api_node(folder) as (api_node, client):
+        control = ControlNode(api_node, client)
         task = asyncio.create_task(control.observer().run())
         yield control
         task.cancel()
@@ -132,7 +132,7 @@ async def test_an_unreachable_member_is_shown_with_time_and_reason(
         assert dying.url in unreachable["why"][0]
         assert unreachable["since"] == unreachable["seen_at"] is not None
         assert unreachable["version"], "what it said last stays"
-        states = control.door.context.get(fleet_states)
+        states = control.api_node.context.get(fleet_states)
         assert not list(states.alarms()), "it may be back in a moment"
         states.by_name["us"].since_us -= GRACE_US
         assert "us cannot be reached" in next(states.alarms()).message
@@ -146,15 +146,15 @@ async def test_an_unreachable_member_is_shown_with_time_and_reason(
 
 
 async def test_the_last_seen_time_survives_a_leader_change(tmp_path: Path, node: Node) -> None:
-    async with open_door(tmp_path) as (door, client):
-        control, last_uses = ControlNode(door, client), []
+    async with open_api_node(tmp_path) as (api_node, client):
+        control, last_uses = ControlNode(api_node, client), []
         await control.join({"eu": node.url, "off": "http://127.0.0.1:9"})
         for _ in range(2):
             task = asyncio.create_task(control.observer().run())
             statuses = await control.until(lambda fleet: fleet["eu"]["state"] == "healthy")
             await control.until(lambda fleet: fleet["off"]["state"] == "unreachable")
             await asyncio.sleep(0.2)
-            last_uses.append(door.store.view.last_use("cluster//eu"))
+            last_uses.append(api_node.store.view.last_use("cluster//eu"))
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
             assert (await control.fleet())["eu"]["state"] == "new", "nobody looks"
@@ -222,7 +222,7 @@ async def test_a_member_that_was_down_receives_the_push(tmp_path: Path, node: No
 
 
 async def test_a_baseline_with_an_invalid_document_is_rejected(tmp_path: Path) -> None:
-    async with open_door(tmp_path) as (_, client):
+    async with open_api_node(tmp_path) as (_, client):
         for wrong in (
             {"kind": "secret", "name": "a", "value": "s3cr3t"},
             {"kind": "none", "name": "a"},

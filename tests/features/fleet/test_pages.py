@@ -24,7 +24,7 @@ def members(module_node: ServedNode) -> None:
     ]
     with pages_of(module_node.url) as pages:
         pages.client.apply_documents({"documents": documents})
-    states = module_node.door.context.get(fleet_states)
+    states = module_node.api_node.context.get(fleet_states)
     states.by_name |= {"eu": ClusterState(0, 0), "us": ClusterState(0, 0)}
     states.record_response("eu", HEALTH)
     states.record_failure("us", "no *answer*")

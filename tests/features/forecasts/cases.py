@@ -32,5 +32,5 @@ WITHOUT_INPUT = (
 
 async def model(data: Data) -> str:
     card = replace(CARD, job_id=await data.fill("$job"))
-    data.door.store.apply(RecordModels(models=(card,)))
+    data.api_node.store.apply(RecordModels(models=(card,)))
     return card.id

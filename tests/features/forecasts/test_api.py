@@ -11,7 +11,7 @@ from app.features.forecasts.trainer import Trainer
 from engine.model.model_card import Verdict
 from engine.state.messages.models import RecordModels
 from tests.engine.state.test_models import CARD
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 JOB = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}}
 
@@ -46,14 +46,16 @@ async def test_endpoints_report_insufficient_data_before_training(
 
 
 async def test_training_is_pending_until_its_model_card_is_recorded(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     identity = await create_job(client)
     response = await client.post("/api/v1/models/train", json={"job": "default/a"})
     assert response.status_code == 202
     listed = (await client.get("/api/v1/models")).json()["data"]
     assert [request["job_id"] for request in listed["training"]] == [identity]
-    door.store.apply(RecordModels(models=(replace(CARD, job_id=identity),), answers=(identity,)))
+    api_node.store.apply(
+        RecordModels(models=(replace(CARD, job_id=identity),), answers=(identity,))
+    )
     listed = (await client.get("/api/v1/models?kind=fails&verdict=shown&job=default/a")).json()
     (card,) = listed["data"]["models"]
     assert (card["job_name"], card["version"], listed["data"]["training"]) == ("a", 1, [])
@@ -63,10 +65,10 @@ async def test_training_is_pending_until_its_model_card_is_recorded(
 
 
 async def test_model_that_starts_to_lose_is_listed_as_withdrawn(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    card = replace(CARD, job_id=await create_job(client), trained_at=door.clock.now_us())
-    trainer = Trainer("n1", door.store, door.clock, export_dir=Path(), interval_us=1)
+    card = replace(CARD, job_id=await create_job(client), trained_at=api_node.clock.now_us())
+    trainer = Trainer("n1", api_node.store, api_node.clock, export_dir=Path(), interval_us=1)
     withdrawn = []
     for verdict in (Verdict.BASELINE, Verdict.SHOWN, Verdict.BASELINE, Verdict.SHOWN):
         await trainer._propose([replace(card, verdict=verdict)])

@@ -13,7 +13,7 @@ from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument
 from tests.features.forecasts.test_api import JOB
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 
 def at(text: str) -> int:
@@ -94,7 +94,7 @@ async def test_dependency_that_is_not_simulated_is_reported(
 
 
 async def test_hidden_dependency_is_reported_without_its_name(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         dependent = {"namespace": "mine", "dependencies": ["theirs/close"]}
         for fields in ({"namespace": "theirs", "name": "close"}, dependent):
             document = JOB | fields | {"enabled": True}

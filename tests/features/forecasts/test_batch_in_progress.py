@@ -25,7 +25,7 @@ class Night:
     """A node's next night. The test moves the clock, and starts and ends the runs."""
 
     def __init__(self, served: ServedNode, client: httpx.Client):
-        self._door, self._client = served.door, client
+        self._api_node, self._client = served.api_node, client
         self.now_us = SystemClock().now_us()
         self.midnight_us = (self.now_us // DAY_US + 2) * DAY_US
 
@@ -36,8 +36,8 @@ class Night:
         """Create a job whose runs took ten minutes on the previous `nights`."""
         document = JOB | {"name": name, "schedule": f"0 {hours} * * *", "enabled": True} | fields
         job_id = self._client.post("/api/v1/jobs", json=document).json()["data"]["id"]
-        assert self._door.history.wait_for(self._door.store.index, 60)
-        with self._door.history.cursor() as db:
+        assert self._api_node.history.wait_for(self._api_node.store.index, 60)
+        with self._api_node.history.cursor() as db:
             db.execute(
                 "INSERT INTO executions BY NAME SELECT 'exe_' || $job || due AS id, "
                 "$job AS job_id, 'success' AS status, 'schedule' AS trigger, 1 AS attempts, "
@@ -51,10 +51,10 @@ class Night:
 
     def fire(self, name: str, time: str) -> None:
         self.at(time)
-        view = self._door.store.view
+        view = self._api_node.store.view
         job = view.job(f"default/{name}")
         fire = Fire(job.id, job.generation, self.now_us, view.fires(job).next_after(self.now_us))
-        self._door.store.apply(StartExecutions(epoch=view.epoch, fires=(fire,)))
+        self._api_node.store.apply(StartExecutions(epoch=view.epoch, fires=(fire,)))
         assert view.next_us(job.id) == fire.next_us
 
     def pause(self, name: str) -> None:
@@ -64,10 +64,10 @@ class Night:
     def rerun(self, name: str, time: str) -> None:
         self.at(time)
         self._client.post(f"/api/v1/jobs/default/{name}/trigger").raise_for_status()
-        self._door.begin(self._open_run(name).id)
+        self._api_node.begin(self._open_run(name).id)
 
     def _open_run(self, name: str) -> Execution:
-        view = self._door.store.view
+        view = self._api_node.store.view
         (run,) = view.open_executions(view.job(f"default/{name}").id)
         return run
 
@@ -82,7 +82,7 @@ class Night:
             finished_us=self.now_us,
             retry_after_us=None,
         )
-        self._door.store.apply(RecordExecutions(results=(result,)))
+        self._api_node.store.apply(RecordExecutions(results=(result,)))
 
     def forecast(self, time: str, **query: str) -> Any:
         self.at(time)
@@ -270,7 +270,7 @@ def test_a_period_that_has_begun_is_not_forecast_from_stale_history(
     night.add("load", "2")
     night.at("01:00")
     with monkeypatch.context() as patch:
-        patch.setattr(served.door.history, "wait_for", lambda _index, _timeout_s: False)
+        patch.setattr(served.api_node.history, "wait_for", lambda _index, _timeout_s: False)
         begun = httpx.get(f"{served.url}/api/v1/forecasts/batch?hours=20:00-06:00", trust_env=False)
         assert night.forecast("01:00", hours="01:30-06:00")["jobs"] == 1
     assert begun.status_code == 503

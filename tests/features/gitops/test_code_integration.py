@@ -49,7 +49,7 @@ def job(name, code=".", command="sh main.sh", **fields):
 
 
 def stored(node, name):
-    return node.door.store.view.job(f"default/{name}")
+    return node.api_node.store.view.job(f"default/{name}")
 
 
 async def files(node, name):
@@ -233,7 +233,7 @@ async def test_code_is_not_stored_in_a_namespace_that_the_repository_may_not_use
     async with synced_repository(tmp_path) as (forge, node):
         forge.commit({"a.yaml": job("a", namespace="billing"), "main.sh": ""})
         assert "billing" in (await node.look())["error"]
-        assert not [*node.door.context.dispatch.contents.entries()]
+        assert not [*node.api_node.context.dispatch.contents.entries()]
 
 
 async def test_a_plan_shows_new_code_and_stores_none(tmp_path):
@@ -247,7 +247,7 @@ async def test_a_plan_shows_new_code_and_stores_none(tmp_path):
         (change,), (error,) = plan["changes"], plan["errors"]
         assert "code.digest" in change["fields"]
         assert error.startswith("b.yaml: b.code: none is not a folder")
-        assert len([*node.door.context.dispatch.contents.entries()]) == 1
+        assert len([*node.api_node.context.dispatch.contents.entries()]) == 1
 
 
 async def test_drift_in_code_is_reverted(tmp_path):
@@ -268,7 +268,7 @@ async def test_writing_back_keeps_the_path(tmp_path, text):
         await node.look()
         response = await node.client.patch("/api/v1/jobs/default/w", json={"schedule": "@hourly"})
         assert response.is_success, response.text
-        fetcher = Fetcher(node.door.opener.egress, tmp_path / "plans")
+        fetcher = Fetcher(node.api_node.opener.egress, tmp_path / "plans")
         checkout = await fetcher.checkout(RepositorySpec(**node.resource.body))
         forge.git("config", "http.receivepack", "true")
         wanted = {f"{forge.git('rev-parse', 'HEAD:w.yaml')}.0": stored(node, "w")}

@@ -21,9 +21,9 @@ from app.features.gitops.wiring import planner
 from engine.dispatch.egress import Route
 from engine.model.connection import Connection
 from engine.model.jobs.document import Defaults
+from tests.kit.api_node import open_api_node
 from tests.kit.certificates import Authority
 from tests.kit.clocks import EPOCH, SetClock
-from tests.kit.door import open_door
 from tests.kit.forges import MERGE, OURS, PULL, SHA
 from tests.kit.jobs import SECOND
 from tests.kit.repositories import GitOpsNode
@@ -52,15 +52,15 @@ async def poller(
     folder: Path, api: ScriptedApi, clock: SetClock
 ) -> AsyncIterator[Callable[[], Awaitable[tuple[int, str]]]]:
     """Yield a function that polls a repository, and returns the request count and the alarm."""
-    async with open_door(folder) as (door, http):
-        node = GitOpsNode(door, http, folder / "fetched")
+    async with open_api_node(folder) as (api_node, http):
+        node = GitOpsNode(api_node, http, folder / "fetched")
         await node.post("connections", {"name": "hub", "url": api.url, "password": "t0ken"})
         repository = {"name": "ops", "url": "/ops/jobs.git", "connection": "hub"}
         await node.post("repositories", repository | {"forge": "github"})
-        view, fetcher = door.store.view, Fetcher(door.opener.egress, folder / "plans")
-        proposer = DriftProposer(view, Drift(view, door.history), Defaults(), fetcher)
-        forges = Forges(door.opener.egress, fetcher, clock)
-        plans = PullPlans(view, clock, door.context.get(planner), forges, proposer, "")
+        view, fetcher = api_node.store.view, Fetcher(api_node.opener.egress, folder / "plans")
+        proposer = DriftProposer(view, Drift(view, api_node.history), Defaults(), fetcher)
+        forges = Forges(api_node.opener.egress, fetcher, clock)
+        plans = PullPlans(view, clock, api_node.context.get(planner), forges, proposer, "")
 
         async def poll() -> tuple[int, str]:
             api.requests.clear()

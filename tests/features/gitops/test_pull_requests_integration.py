@@ -18,8 +18,8 @@ from app.features.gitops.wiring import planner
 from engine.dispatch.egress import Route
 from engine.model.connection import Connection
 from engine.model.jobs.document import Defaults
+from tests.kit.api_node import open_api_node
 from tests.kit.cluster import wait_for
-from tests.kit.door import open_door
 from tests.kit.git_server import WorkTree
 from tests.kit.repositories import GitOpsNode, job
 from tests.kit.servers.gitea import USER, Gitea, gitea
@@ -43,12 +43,12 @@ class Project(WorkTree):
         server.create_repository(name)
         url = f"{server.url}/{USER}/{name}.git".replace("://", f"://{USER}:{server.token}@")
         self.git("remote", "add", "origin", url)
-        door = keeper.door
-        view, fetcher = door.store.view, Fetcher(door.opener.egress, folder / "plans")
-        offers = DriftProposer(view, Drift(view, door.history), Defaults(), fetcher)
-        forges = Forges(door.opener.egress, fetcher, door.clock)
-        arguments = (door.context.get(planner), forges, offers, "http://console")
-        self.plans = PullPlans(view, door.clock, *arguments)
+        api_node = keeper.api_node
+        view, fetcher = api_node.store.view, Fetcher(api_node.opener.egress, folder / "plans")
+        offers = DriftProposer(view, Drift(view, api_node.history), Defaults(), fetcher)
+        forges = Forges(api_node.opener.egress, fetcher, api_node.clock)
+        arguments = (api_node.context.get(planner), forges, offers, "http://console")
+        self.plans = PullPlans(view, api_node.clock, *arguments)
 
     def push(self, branch: str, files: dict[str, str | None], onto: str = "main") -> str:
         """Commit files to a branch that starts at `onto`, and push it."""
@@ -93,8 +93,8 @@ class Project(WorkTree):
 async def gitea_project(
     folder: Path, server: Gitea, name: str, **fields: Any
 ) -> AsyncIterator[Project]:
-    async with open_door(folder / "node") as (door, client):
-        keeper = GitOpsNode(door, client, folder / "fetched")
+    async with open_api_node(folder / "node") as (api_node, client):
+        keeper = GitOpsNode(api_node, client, folder / "fetched")
         login = {"name": "gitea", "url": server.url, "username": USER, "password": server.token}
         await keeper.post("connections", login)
         repository = {"name": "ops", "url": f"/{USER}/{name}.git", "connection": "gitea"}

@@ -26,7 +26,7 @@ def workflow(name, runs):
 
 
 def is_enabled(keeper, name):
-    return keeper.door.store.view.job(f"default/{name}").enabled
+    return keeper.api_node.store.view.job(f"default/{name}").enabled
 
 
 async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
@@ -48,7 +48,7 @@ async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
         await keeper.post("repositories/ops/-/sync", {"agreed": commit})
         error = (await keeper.look())["fault"]
         assert error.startswith("job/default/b: cannot be removed: the trigger default/manual")
-        assert (keeper.jobs(), keeper.door.store.view.resources("semaphore")) == ({"b"}, [])
+        assert (keeper.jobs(), keeper.api_node.store.view.resources("semaphore")) == ({"b"}, [])
         await keeper.client.delete("/api/v1/triggers/manual")
         assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", set())
 
@@ -122,7 +122,7 @@ async def test_a_list_of_jobs_is_read_and_ignored_files_are_listed(tmp_path):
 
 async def test_a_job_cannot_be_defined_in_two_files_or_repositories(tmp_path):
     async with synced_repository(tmp_path, path="first") as (forge, keeper):
-        view = keeper.door.store.view
+        view = keeper.api_node.store.view
         forge.commit({"first/a.yaml": job("a")})
         await keeper.look()
         forge.commit({"first/b.yaml": job("a", "@hourly")})
@@ -184,7 +184,7 @@ async def test_enabled_is_healed_only_if_the_document_sets_it(tmp_path):
 
 async def test_an_upgrade_does_not_enable_a_job_that_was_disabled_before(tmp_path):
     async with synced_repository(tmp_path) as (forge, keeper):
-        store = keeper.door.store
+        store = keeper.api_node.store
         commit = forge.commit({f"{name}.yaml": job(name, enabled="true") for name in "ab"})
         await keeper.look()
         short = {

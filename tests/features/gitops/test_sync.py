@@ -25,9 +25,9 @@ def commits(monkeypatch):
 
 
 @pytest.mark.main_path
-async def test_commits_create_change_and_remove_jobs(door, client, tmp_path, commits):
+async def test_commits_create_change_and_remove_jobs(api_node, client, tmp_path, commits):
     commits.append(("1" * 40, [job_file("a"), job_file("b"), job_file("c")]))
-    node = GitOpsNode(door, client, tmp_path / "fetched")
+    node = GitOpsNode(api_node, client, tmp_path / "fetched")
     await node.post("repositories", {"name": "ops", "url": "http://127.0.0.1:9/jobs.git"})
     assert (await node.look())["commit"] == "1" * 40
     assert node.jobs() == {"a", "b", "c"}
@@ -38,10 +38,12 @@ async def test_commits_create_change_and_remove_jobs(door, client, tmp_path, com
     assert (await client.get("/api/v1/jobs/default/a")).json()["data"]["schedule"] == "@hourly"
 
 
-async def test_commits_move_and_rename_the_first_job_of_a_chain(door, client, tmp_path, commits):
-    view, follower = door.store.view, job_file("load", None, dependencies=["extract"])
+async def test_commits_move_and_rename_the_first_job_of_a_chain(
+    api_node, client, tmp_path, commits
+):
+    view, follower = api_node.store.view, job_file("load", None, dependencies=["extract"])
     commits.append(("1" * 40, [follower, job_file("extract")]))
-    node = GitOpsNode(door, client, tmp_path / "fetched")
+    node = GitOpsNode(api_node, client, tmp_path / "fetched")
     await node.post("repositories", {"name": "ops", "url": "http://127.0.0.1:9/jobs.git"})
     await node.look()
     first = view.job("default/extract")

@@ -17,7 +17,7 @@ from app.features.gitops.git import open_repository
 from app.features.gitops.messages import Checkout
 from engine.core.errors import InvalidDocument
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 from tests.kit.git_server import TOKEN, USER, GitServer, git_server
 from tests.kit.repositories import GitOpsNode, job
 from tests.kit.servers.sshd import sshd
@@ -37,8 +37,8 @@ async def synced_repository(
     folder: Path, **repository: Any
 ) -> AsyncIterator[tuple[GitServer, GitOpsNode]]:
     with git_server(folder / "forge") as forge:
-        async with open_door(folder / "node") as (door, client):
-            keeper = GitOpsNode(door, client, folder / "fetched")
+        async with open_api_node(folder / "node") as (api_node, client):
+            keeper = GitOpsNode(api_node, client, folder / "fetched")
             login = {"name": "forge", "url": forge.url, "username": USER, "password": TOKEN}
             await keeper.post("connections", login)
             defaults = {"name": "ops", "url": "/jobs.git", "connection": "forge"}
@@ -58,7 +58,7 @@ async def test_commits_create_change_and_remove_resources(tmp_path: Path) -> Non
         assert keeper.jobs() == {"a", "b"}
         forge.commit({"a.yaml": job("a", "@hourly")})
         await keeper.now()
-        (remaining,) = keeper.door.store.view.jobs()
+        (remaining,) = keeper.api_node.store.view.jobs()
         assert (remaining.name, remaining.spec.schedule, remaining.version) == ("a", "@hourly", 2)
         assert remaining.updated_by == "repository:ops"
 
@@ -77,7 +77,7 @@ async def test_drift_is_reported_and_reverted(tmp_path: Path) -> None:
         }
         assert not (await keeper.look())["drifted"]
         assert {
-            (stored.name, stored.spec.schedule) for stored in keeper.door.store.view.jobs()
+            (stored.name, stored.spec.schedule) for stored in keeper.api_node.store.view.jobs()
         } == {
             ("a", "@daily"),
             ("b", "@daily"),
@@ -109,7 +109,7 @@ async def test_an_invalid_commit_changes_nothing_and_reports_the_error(tmp_path:
         status = await keeper.now()
         assert (status["state"], status["commit"]) == ("failing", good)
         assert "b.yaml" in status["fault"]
-        assert [stored.spec.schedule for stored in keeper.door.store.view.jobs()] == ["@daily"]
+        assert [stored.spec.schedule for stored in keeper.api_node.store.view.jobs()] == ["@daily"]
         forge.commit({"b.yaml": job("b", "every now and then")})
         assert "b.yaml: b.schedule" in (await keeper.now())["fault"]
         forge.commit({"b.yaml": job("b", namespace="finance")})
@@ -160,8 +160,8 @@ async def test_ssh_sync_verifies_the_host_key(tmp_path: Path) -> None:
 
 
 async def test_a_signed_push_webhook_requests_a_sync(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        await door.keyring.ready()
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        await api_node.keyring.ready()
         repository = {"name": "ops", "url": "https://git.example.com/a.git"}
         hook = {"webhook": "github", "secret": "s3cret"}
         response = await client.post(
@@ -170,12 +170,12 @@ async def test_a_signed_push_webhook_requests_a_sync(tmp_path: Path) -> None:
         assert response.is_success, response.text
         path, body = "/hooks/-/repositories/ops", b"{}"
         assert (await client.post(path, content=body)).status_code == 401
-        assert not door.store.view.sync_state("ops").asked_us
+        assert not api_node.store.view.sync_state("ops").asked_us
         digest = hmac.digest(b"s3cret", body, "sha256").hex()
         signed = {"X-Hub-Signature-256": f"sha256={digest}"}
         response = await client.post(path, content=body, headers=signed)
         assert response.status_code == 202, response.text
-        assert door.store.view.sync_state("ops").asked_us
+        assert api_node.store.view.sync_state("ops").asked_us
 
 
 async def test_a_failed_login_is_reported_without_the_token(tmp_path: Path) -> None:
@@ -209,7 +209,9 @@ async def test_edits_on_both_sides_converge(tmp_path: Path, seed: int) -> None:
                 await keeper.post("repositories/ops/-/sync", {"agreed": status["tried"]})
                 status = await keeper.look()
             assert status["state"] == "synced", status
-            actual = {stored.name: stored.spec.schedule for stored in keeper.door.store.view.jobs()}
+            actual = {
+                stored.name: stored.spec.schedule for stored in keeper.api_node.store.view.jobs()
+            }
             assert actual == expected
 
 

@@ -31,12 +31,12 @@ def user(version="1.0.0"):
 
 
 def published(node):
-    stored = (each for versions in node.door.store.view.templates() for each in versions)
+    stored = (each for versions in node.api_node.store.view.templates() for each in versions)
     return {f"{each.namespace}/{each.name} {each.version}" for each in stored}
 
 
 def url_of(node):
-    return node.door.store.view.job("default/user").spec.webhook.url
+    return node.api_node.store.view.job("default/user").spec.webhook.url
 
 
 async def plan_of(node):
@@ -144,8 +144,10 @@ async def test_a_catalogue_that_does_not_respond_delays_no_other_repository(tmp_
             await node.post("repositories", {"name": "a-first", "url": url, "catalogue": True})
             syncing = asyncio.create_task(node.syncing.run())
             await asyncio.to_thread(wait_for, node.jobs)
-            assert not node.door.store.view.sync_state("a-first").fault
-        await asyncio.to_thread(wait_for, lambda: node.door.store.view.sync_state("a-first").fault)
+            assert not node.api_node.store.view.sync_state("a-first").fault
+        await asyncio.to_thread(
+            wait_for, lambda: node.api_node.store.view.sync_state("a-first").fault
+        )
         syncing.cancel()
 
 
@@ -154,7 +156,7 @@ async def test_an_edit_in_the_cluster_is_written_back_as_an_override(tmp_path):
         forge.commit({"t.yaml": template(), "user.yaml": user()})
         await node.look()
         await node.client.patch("/api/v1/jobs/default/user", json={"schedule": "@hourly"})
-        live, form = node.door.store.view.job("default/user"), node.door.hooks.template_form
+        live, form = node.api_node.store.view.job("default/user"), node.api_node.hooks.template_form
         text = rewrite_document(user(), yaml.safe_load(user()), live, Defaults(), form)
         assert yaml.safe_load(text) == yaml.safe_load(user()) | {"schedule": "@hourly"}
         assert "# pinned" in text

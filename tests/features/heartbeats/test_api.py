@@ -12,7 +12,7 @@ import pytest
 from app.config.load import load_config
 from engine.core.clock import SECOND_US
 from tests.kit.access import config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
 
@@ -33,22 +33,24 @@ async def create_heartbeat(
     return created.json()["data"]
 
 
-async def runs(door: Door, client: httpx.AsyncClient, job: Any) -> list[Any]:
-    door.history.written_upto(door.store.index)
+async def runs(api_node: ApiNode, client: httpx.AsyncClient, job: Any) -> list[Any]:
+    api_node.history.written_upto(api_node.store.index)
     response = await client.get(f"/api/v1/jobs/{job['id']}/executions")
     executions: list[Any] = response.json()["data"]["executions"]
     return executions
 
 
-async def test_pings_to_the_jobs_url_record_runs(door: Door, client: httpx.AsyncClient) -> None:
+async def test_pings_to_the_jobs_url_record_runs(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     job = await create_heartbeat(client)
     assert job["dispatch"]["heartbeat"]["grace"] == "5m"
     assert (await client.get(f"{job['ping']}/start?rid=a&create=1")).text == "OK"
-    (open_run,) = await runs(door, client, job)
+    (open_run,) = await runs(api_node, client, job)
     assert open_run["status"] == "running"
     ended = await client.post(f"{job['ping']}/3?rid=a", content=b"no space left\0")
     assert (ended.status_code, ended.headers["ping-body-limit"]) == (200, "10000")
-    (run,) = await runs(door, client, job)
+    (run,) = await runs(api_node, client, job)
     assert (run["status"], run["error"], run["response"]) == (
         "failed",
         "exit status 3",
@@ -56,17 +58,17 @@ async def test_pings_to_the_jobs_url_record_runs(door: Door, client: httpx.Async
     )
     assert run["duration"] > 0
     assert (await client.head(job["ping"])).status_code == 200
-    assert [entry["status"] for entry in await runs(door, client, job)] == ["success", "failed"]
+    assert [entry["status"] for entry in await runs(api_node, client, job)] == ["success", "failed"]
 
 
 async def test_ping_key_from_another_service_can_be_reused(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = await create_heartbeat(client, key=KEY.upper())
     assert job["ping"] == f"/ping/{KEY}"
     for path in (f"/{KEY}", f"/ping/{KEY}/", f"/{KEY}/0", f"/ping/{KEY}/success"):
         assert (await client.get(path)).text == "OK", path
-    assert len(await runs(door, client, job)) == 4
+    assert len(await runs(api_node, client, job)) == 4
     duplicate = {"name": "b", "schedule": "@daily", "dispatch": job["dispatch"]}
     refused = await client.post("/api/v1/jobs", json=duplicate)
     assert "is already used by default/backup" in refused.text
@@ -103,33 +105,33 @@ async def test_invalid_option_is_rejected_with_its_field(
 
 
 async def test_first_ping_of_an_interval_is_due_after_a_full_period(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     hour = 3600 * SECOND_US
     for number in range(5):  # each job has its own phase
-        before = door.store.now_us()
+        before = api_node.store.now_us()
         job = await create_heartbeat(client, f"j{number}", schedule="@every 1h")
-        assert (door.store.view.next_us(job["id"]) or 0) >= before + hour
+        assert (api_node.store.view.next_us(job["id"]) or 0) >= before + hour
     for action in ("disable", "enable"):
         assert (await client.post(f"/api/v1/jobs/{job['id']}/{action}")).status_code == 200
-    assert (door.store.view.next_us(job["id"]) or 0) >= before + hour
+    assert (api_node.store.view.next_us(job["id"]) or 0) >= before + hour
     later = (await client.patch(f"/api/v1/jobs/{job['id']}", json={"schedule": "@every 2h"})).json()
     assert later["success"]
-    assert (door.store.view.next_us(job["id"]) or 0) >= before + 2 * hour
+    assert (api_node.store.view.next_us(job["id"]) or 0) >= before + 2 * hour
 
 
 async def test_burst_of_pings_is_batched_into_few_log_entries(
-    door: Door, client: httpx.AsyncClient, size
+    api_node: ApiNode, client: httpx.AsyncClient, size
 ) -> None:
     jobs = [
         await create_heartbeat(client, f"j{number}") for number in range(size(quick=5, full=20))
     ]
-    before = door.store.index
+    before = api_node.store.index
     responses = await asyncio.gather(*(client.get(job["ping"]) for job in jobs * 10))
     assert {response.text for response in responses} == {"OK"}
-    assert door.store.index - before < 40
+    assert api_node.store.index - before < 40
     for job in jobs:
-        assert len(await runs(door, client, job)) == 10
+        assert len(await runs(api_node, client, job)) == 10
 
 
 async def test_only_a_ping_that_closely_follows_a_batch_is_delayed(
@@ -151,20 +153,20 @@ async def test_only_a_ping_that_closely_follows_a_batch_is_delayed(
 
 
 async def test_a_ping_does_not_use_fastapis_parameter_resolution(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = await create_heartbeat(client)
     with monkeypatch.context() as patch:
         patch.delattr("fastapi.routing.solve_dependencies")
         assert (await client.get(f"{job['ping']}/start?signal=log&rid=b&rid=a")).text == "OK"
         assert (await client.get(f"{job['ping']}?signal=fail&rid=a")).text == "OK"
-    assert [run["status"] for run in await runs(door, client, job)] == ["failed"]
+    assert [run["status"] for run in await runs(api_node, client, job)] == ["failed"]
 
 
 async def test_a_ping_needs_no_key(tmp_path: Path) -> None:
     auth = {"type": "api_key", "keys": [{"name": "ops", "key": "k" * 32}]}
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
-    async with scratch_door(tmp_path, config) as (_, client):
+    async with scratch_api_node(tmp_path, config) as (_, client):
         assert (await client.get("/api/v1/jobs")).status_code == 401
         assert (await client.get(f"/ping/{KEY}")).text == "not found"
         client.headers["X-API-Key"] = "k" * 32
@@ -173,31 +175,35 @@ async def test_a_ping_needs_no_key(tmp_path: Path) -> None:
         assert (await client.get(job["ping"])).text == "OK"
 
 
-async def test_runs_are_tallied_for_objectives(door: Door, client: httpx.AsyncClient) -> None:
+async def test_runs_are_tallied_for_objectives(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     document = {"name": "a", "schedule": "@every 1h", "dispatch": {"type": "heartbeat"}}
     job = (await client.post("/api/v1/jobs", json=document | {"enabled": True})).json()["data"]
     for signal in ("", "/fail", "/0", "/1"):
         await client.get(job["ping"] + signal)
-    assert len(await runs(door, client, job)) == 4
-    assert door.queries.tallies(0) == {job["id"]: (4, 2)}
-    assert door.queries.tallies(door.clock.now_us()) == {}
+    assert len(await runs(api_node, client, job)) == 4
+    assert api_node.queries.tallies(0) == {job["id"]: (4, 2)}
+    assert api_node.queries.tallies(api_node.clock.now_us()) == {}
 
 
 BY_NAME = "/api/v1/heartbeats/ops/backup/ping"
 
 
-async def test_the_first_ping_creates_the_job_once(door: Door, client: httpx.AsyncClient) -> None:
+async def test_the_first_ping_creates_the_job_once(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     assert (await client.post(BY_NAME)).status_code == 404
     assert (await client.post(f"{BY_NAME}?create=1&signal=up")).status_code == 400
     assert (await client.post(f"{BY_NAME}?create=1&schedule=often")).status_code == 400
-    assert not door.store.view.jobs()
+    assert not api_node.store.view.jobs()
     first = [client.post(f"{BY_NAME}?create=1&grace=10m") for _ in range(3)]
     assert sorted(reply.status_code for reply in await asyncio.gather(*first)) == [200, 200, 201]
     await client.post(f"{BY_NAME}?create=1&schedule=@daily&signal=3", content=b"no space")
     job = (await client.get("/api/v1/jobs/ops/backup")).json()["data"]
     assert (job["schedule"], job["enabled"], job["version"]) == ("@every 24h", True, 1)
     assert job["dispatch"]["heartbeat"]["grace"] == "10m"
-    latest, *earlier = await runs(door, client, job)
+    latest, *earlier = await runs(api_node, client, job)
     assert (latest["error"], latest["response"], len(earlier)) == ("exit status 3", "no space", 3)
 
 
@@ -209,7 +215,7 @@ async def test_a_ping_by_name_leaves_other_kinds_of_jobs_alone(client: httpx.Asy
 
 
 async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         viewer = await issue_key(client, "viewer", ["viewer"], "ops")
         stranger = await issue_key(client, "stranger", ["operator"], "other")
         operator = await issue_key(client, "operator", ["operator"], "ops")
@@ -218,7 +224,9 @@ async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path)
         assert [reply.status_code for reply in responses] == [401, 403, 403, 201, 403, 403]
 
 
-async def test_pings_carry_metrics_and_warnings(door: Door, client: httpx.AsyncClient) -> None:
+async def test_pings_carry_metrics_and_warnings(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     job = await create_heartbeat(client)
     for query in (
         "/start?metric=count:9&metric=files=2",
@@ -226,7 +234,7 @@ async def test_pings_carry_metrics_and_warnings(door: Door, client: httpx.AsyncC
         "?metric=count:0&metric=size:big",
     ):
         assert (await client.get(job["ping"] + query)).text == "OK"
-    (listed,) = await runs(door, client, job)
+    (listed,) = await runs(api_node, client, job)
     run = (await client.get(f"/api/v1/executions/{listed['id']}")).json()["data"]
     assert (run["status"], run["metrics"]) == ("success", {"count": 0, "files": 2})
     assert run["warnings"] == [

@@ -17,7 +17,7 @@ from engine.guard.need import target_needs
 from engine.model.jobs.document import parse_job
 from engine.state.features import level_needed_by
 from engine.state.messages.executions import Skip, StartExecutions
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.sizes import sampled
 
 CHECKS = "/api/v3/checks/"
@@ -208,28 +208,28 @@ async def test_pings_are_counted_and_listed(client: httpx.AsyncClient) -> None:
 
 
 async def test_check_without_a_timely_ping_is_late_and_then_down(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     check = await create_check(client, **BACKUPS)
     await client.get(check["ping_url"])
-    (job,) = door.store.view.jobs()
-    due = door.store.view.next_us(job.id)
+    (job,) = api_node.store.view.jobs()
+    due = api_node.store.view.next_us(job.id)
     assert due is not None
-    monkeypatch.setattr(door.clock, "now_us", lambda: due + SECOND_US)
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: due + SECOND_US)
     assert (await read(client, check))["status"] == "grace"
-    miss(door, job.id, due)
+    miss(api_node, job.id, due)
     assert (await read(client, check))["status"] == "down"
     flips = (await client.get(f"{check['update_url']}/flips/")).json()["flips"]
     assert [flip["up"] for flip in flips] == [0, 1]
     assert len((await client.get(f"{check['update_url']}/pings/")).json()["pings"]) == 1
 
 
-def miss(door: Door, job_id: str, due: Instant) -> None:
-    job = door.store.view.job(job_id)
+def miss(api_node: ApiNode, job_id: str, due: Instant) -> None:
+    job = api_node.store.view.job(job_id)
     assert job is not None
     reason = "missed: no ping came within 1m"
     skip = Skip(job_id, job.generation, due, due, 1, due + 3600 * SECOND_US, reason)
-    door.store.apply(StartExecutions(epoch=door.store.view.epoch, skips=(skip,)))
+    api_node.store.apply(StartExecutions(epoch=api_node.store.view.epoch, skips=(skip,)))
 
 
 async def test_a_check_is_paused_resumed_and_deleted(client: httpx.AsyncClient) -> None:
@@ -298,7 +298,7 @@ async def test_channels_are_listed(client: httpx.AsyncClient) -> None:
 async def test_api_key_is_accepted_in_the_header_or_the_body(tmp_path: Path) -> None:
     auth = {"type": "api_key", "keys": [{"name": "ops", "key": "k" * 32}]}
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
-    async with scratch_door(tmp_path, config) as (door, client):
+    async with scratch_api_node(tmp_path, config) as (api_node, client):
         for body in (BACKUPS, BACKUPS | {"api_key": "x" * 32}, [], {"api_key": ["k" * 32]}):
             refused = await client.post(CHECKS, json=body)
             assert (refused.status_code, list(refused.json())) == (401, ["error"])
@@ -307,8 +307,8 @@ async def test_api_key_is_accepted_in_the_header_or_the_body(tmp_path: Path) -> 
         check = await create_check(client, **BACKUPS, api_key="k" * 32)
         response = await client.get(CHECKS, headers={"X-Api-Key": "k" * 32})
         assert response.json() == {"checks": [check]}
-        assert door.store.view.jobs()[0].updated_by == "ops"
-        door.store.is_ready = False
+        assert api_node.store.view.jobs()[0].updated_by == "ops"
+        api_node.store.is_ready = False
         assert (await client.get("/api/v3/status")).status_code == 503
 
 

@@ -18,7 +18,7 @@ from engine.model.finding import FindingState
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.imports import PruneHistory
 from tests.engine.history.events import make_finding
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 pytestmark = pytest.mark.slow
 
@@ -29,8 +29,10 @@ async def call(client, path, document=None, method="POST"):
     return response.json()["data"]
 
 
-async def import_runs(door, client, label, count, namespace="shop", error_bytes=0):
-    ends = (rfc3339(door.clock.now_us() // DAY_US * DAY_US - 1_000_000 * n) for n in range(count))
+async def import_runs(api_node, client, label, count, namespace="shop", error_bytes=0):
+    ends = (
+        rfc3339(api_node.clock.now_us() // DAY_US * DAY_US - 1_000_000 * n) for n in range(count)
+    )
     runs = [
         {"namespace": namespace, "job_name": "a", "status": "failed", "completed_at": end}
         | {"error": os.urandom(error_bytes).hex()}
@@ -47,26 +49,26 @@ async def count(client, table="executions"):
 
 
 @pytest.mark.main_path
-async def test_an_import_is_deleted_except_for_held_runs_and_can_be_repeated(door, client):
-    await import_runs(door, client, "wrong", 5)
-    await import_runs(door, client, "wrong", 2, "billing")
-    await import_runs(door, client, "right", 3)
+async def test_an_import_is_deleted_except_for_held_runs_and_can_be_repeated(api_node, client):
+    await import_runs(api_node, client, "wrong", 5)
+    await import_runs(api_node, client, "wrong", 2, "billing")
+    await import_runs(api_node, client, "right", 3)
     await call(client, "holds", {"name": "case", "namespaces": ["billing"], "reason": "a case"})
     deleted = await call(client, "retention/imports/wrong", method="DELETE")
     assert deleted.pop("namespaces") == {"billing": 2, "shop": 5}
     assert deleted == {"label": "wrong", "finished": True, "deleted": 5, "remaining": 2}
     assert await count(client) == 5
-    assert (await import_runs(door, client, "wrong", 5))["imported"] == 5
+    assert (await import_runs(api_node, client, "wrong", 5))["imported"] == 5
     await call(client, "holds/case", method="DELETE")
     await call(client, "retention/prune")
     assert await count(client) == 8
     assert (await client.delete("/api/v1/retention/imports/wrnog")).status_code == 404
 
 
-async def test_the_anomalies_of_a_deleted_import_end_and_can_be_found_again(door, client):
+async def test_the_anomalies_of_a_deleted_import_end_and_can_be_found_again(api_node, client):
     findings = {}
     for label, namespace in (("wrong", "shop"), ("wrong", "billing"), ("right", "shop")):
-        await import_runs(door, client, label, 1, namespace)
+        await import_runs(api_node, client, label, 1, namespace)
         job_id, name = imported_job_id(label, namespace, "a"), f"{label}-{namespace}"
         findings[name] = replace(
             make_finding(), id=name, job_id=job_id, job_name="a", namespace=namespace
@@ -75,20 +77,20 @@ async def test_the_anomalies_of_a_deleted_import_end_and_can_be_found_again(door
     query = "SELECT id FROM executions WHERE node_id = 'import:wrong' AND namespace = 'shop'"
     [[run_id]] = (await call(client, "sql", {"sql": query}))["rows"]
     of_run = replace(findings["wrong-shop"], id="of-run", job_id="job_a", execution_id=run_id)
-    door.store.apply(RecordFindings(findings=(*findings.values(), of_run)))
+    api_node.store.apply(RecordFindings(findings=(*findings.values(), of_run)))
     await call(client, "retention/imports/wrong?namespace=shop", method="DELETE")
-    assert [each.id for each in door.store.view.findings()] == ["wrong-billing", "right-shop"]
+    assert [each.id for each in api_node.store.view.findings()] == ["wrong-billing", "right-shop"]
     assert await count(client, "anomalies WHERE state = 'open'") == 2
-    door.store.apply(RecordFindings(findings=(of_run,)))
-    assert door.store.view.finding("of-run").state is FindingState.OPEN
+    api_node.store.apply(RecordFindings(findings=(of_run,)))
+    assert api_node.store.view.finding("of-run").state is FindingState.OPEN
 
 
-async def test_prune_applies_a_new_policy_and_shrinks_the_file(door, client):
+async def test_prune_applies_a_new_policy_and_shrinks_the_file(api_node, client):
     for batch in range(6):
-        await import_runs(door, client, f"old-{batch}", 2_500, error_bytes=500)
-    await import_runs(door, client, "kept", 10, "billing")
+        await import_runs(api_node, client, f"old-{batch}", 2_500, error_bytes=500)
+    await import_runs(api_node, client, "kept", 10, "billing")
     assert await count(client) == 15_010
-    with door.history.exclusive_transaction() as db:
+    with api_node.history.exclusive_transaction() as db:
         db.execute("UPDATE executions SET recorded_at = recorded_at - INTERVAL 5 DAY")
         exporter.request_reexport(db, 1)
     rules = [{"namespace": "billing", "keep": "forever"}]
@@ -98,29 +100,31 @@ async def test_prune_applies_a_new_policy_and_shrinks_the_file(door, client):
     pruned = await call(client, "retention/prune")
     assert (pruned["finished"], pruned["deleted_rows"]) == (True, 15_000)
     assert pruned["bytes_after"] < pruned["bytes_before"] / 2
-    await import_runs(door, client, "later", 1)
+    await import_runs(api_node, client, "later", 1)
     assert await count(client) == 11
 
 
 @pytest.mark.parametrize("change", ["creation", "deletion"])
-async def test_an_earlier_request_to_prune_does_not_apply_a_later_change(door, client, change):
-    await import_runs(door, client, "old", 3)
+async def test_an_earlier_request_to_prune_does_not_apply_a_later_change(api_node, client, change):
+    await import_runs(api_node, client, "old", 3)
     assert await count(client) == 3
-    with door.history.exclusive_transaction() as db:
+    with api_node.history.exclusive_transaction() as db:
         db.execute("UPDATE executions SET recorded_at = recorded_at - INTERVAL 5 DAY")
-    pruner = Pruner(door.history, door.clock, lambda: None)  # of a node that is down meanwhile
-    door.history._exporter.stop()
+    pruner = Pruner(
+        api_node.history, api_node.clock, lambda: None
+    )  # of a node that is down meanwhile
+    api_node.history._exporter.stop()
     if change == "deletion":
-        door.history.node_retention = Retention(days=2)
+        api_node.history.node_retention = Retention(days=2)
         await call(client, "retention_policies", {"name": "default", "keep": "90d"})
-    door.store.apply(PruneHistory())
+    api_node.store.apply(PruneHistory())
     if change == "deletion":
         await call(client, "retention_policies/default", method="DELETE")
     else:
         await call(client, "retention_policies", {"name": "default", "keep": "2d"})
-    assert door.history.wait_for(door.store.index, 60)
-    await asyncio.to_thread(pruner.run_if_due, door.store.index)
-    assert (pruner.handled > 0, door.history.removed) == (True, 0)
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    await asyncio.to_thread(pruner.run_if_due, api_node.store.index)
+    assert (pruner.handled > 0, api_node.history.removed) == (True, 0)
 
 
 async def test_a_rule_with_a_pattern_is_refused(client):
@@ -161,16 +165,16 @@ def drop_rows(path):
     "damage", [delete_day, delete_export, delete_export_and_manifests, damage_manifest, drop_rows]
 )
 async def test_a_damaged_export_fails_queries_until_it_is_rebuilt(
-    door, client, monkeypatch, damage
+    api_node, client, monkeypatch, damage
 ):
     monkeypatch.setattr(exporter, "CHECK_EVERY_US", 0)
-    await import_runs(door, client, "old", 20)
+    await import_runs(api_node, client, "old", 20)
     assert await count(client) == 20
-    door.export()
-    damage(live_paths(door.history.export_dir, "executions")[0])
+    api_node.export()
+    damage(live_paths(api_node.history.export_dir, "executions")[0])
     with pytest.raises(Exception, match="missing or altered"):
-        await asyncio.to_thread(door.sandbox.query, "SELECT count(*) FROM runs", 1)
-    door.history._exporter.run_once()
+        await asyncio.to_thread(api_node.sandbox.query, "SELECT count(*) FROM runs", 1)
+    api_node.history._exporter.run_once()
     assert await count(client) == 20
 
 
@@ -178,8 +182,8 @@ async def test_a_damaged_export_fails_queries_until_it_is_rebuilt(
 async def test_audit_files_that_were_altered_while_the_node_was_stopped_are_rebuilt(
     tmp_path, has_manifest
 ):
-    async with open_door(tmp_path) as (door, client):
-        await import_runs(door, client, "old", 2)
+    async with open_api_node(tmp_path) as (api_node, client):
+        await import_runs(api_node, client, "old", 2)
         assert await count(client, "audit") == 1
     (path,) = live_paths(tmp_path / "export", "audit")
     forged = (
@@ -189,7 +193,7 @@ async def test_audit_files_that_were_altered_while_the_node_was_stopped_are_rebu
     os.replace(f"{path}.new", path)
     if not has_manifest:
         shutil.rmtree(tmp_path / FOLDER)
-    async with open_door(tmp_path) as (door, client):
-        door.export()
+    async with open_api_node(tmp_path) as (api_node, client):
+        api_node.export()
         assert await count(client, "audit WHERE actor = 'bob'") == 0
         assert await count(client, "audit") == 1

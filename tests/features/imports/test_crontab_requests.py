@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 
 @pytest.mark.parametrize(
@@ -22,7 +22,7 @@ async def test_a_line_becomes_a_request_if_it_cannot_be_a_command(
     tmp_path, role, modes, query, protocol
 ):
     config = config_with_auth(str(tmp_path), dispatcher={"commands": {"modes": modes}})
-    async with scratch_door(tmp_path, config) as (door, client):
+    async with scratch_api_node(tmp_path, config) as (api_node, client):
         key = bearer(ADMIN) if role == "admin" else await issue_key(client, "dev", [role])
         response = await client.post(
             f"/api/v1/imports/crontab?{query}",
@@ -30,5 +30,5 @@ async def test_a_line_becomes_a_request_if_it_cannot_be_a_command(
             headers=key | {"Content-Type": "application/octet-stream"},
         )
         assert response.is_success, response.text
-        (job,) = door.store.view.jobs()
+        (job,) = api_node.store.view.jobs()
         assert job.spec.protocol == protocol

@@ -9,7 +9,7 @@ from engine.core.version import VERSION
 from engine.model.jobs.document import job_document
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.adopted_machine import SPOOL, AdoptedMachine
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 ANN, BOB, SHOP = f"{SPOOL}/ann", f"{SPOOL}/bob", "etc/cron.d/shop"
 CERTBOT = r"0 */12 * * * root test -x /usr/bin/certbot && perl -e 'sleep 1' && certbot -q renew"
@@ -17,8 +17,8 @@ CERTBOT = r"0 */12 * * * root test -x /usr/bin/certbot && perl -e 'sleep 1' && c
 
 @pytest.fixture
 async def machine(tmp_path):
-    async with open_door(tmp_path / "node") as (door, client):
-        machine = AdoptedMachine(tmp_path / "web1", door, client)
+    async with open_api_node(tmp_path / "node") as (api_node, client):
+        machine = AdoptedMachine(tmp_path / "web1", api_node, client)
         await machine.register()
         yield machine
 
@@ -32,7 +32,7 @@ async def test_jobs_have_the_names_that_their_owners_know(machine, tmp_path):
     sites = (f"* * * * * cd /srv/{site} && php artisan schedule:run\n" for site in ("blog", "wiki"))
     machine.write(BOB, "".join(sites))
     await machine.adopt()
-    other = AdoptedMachine(tmp_path / "web2", machine.door, machine.client, "web2")
+    other = AdoptedMachine(tmp_path / "web2", machine.api_node, machine.client, "web2")
     other.write("etc/cron.d/certbot", f"{CERTBOT}\n")
     await other.register()
     await other.adopt()
@@ -107,7 +107,9 @@ async def test_a_removed_line_does_not_return_through_a_document(machine):
 
 async def test_machines_with_the_same_lines_are_adopted_at_once(machine, tmp_path):
     hosts = ("web2", "web3")
-    others = [AdoptedMachine(tmp_path / host, machine.door, machine.client, host) for host in hosts]
+    others = [
+        AdoptedMachine(tmp_path / host, machine.api_node, machine.client, host) for host in hosts
+    ]
     for each in (machine, *others):
         each.write("etc/cron.d/certbot", f"{CERTBOT}\n")
         await each.register()
@@ -123,7 +125,7 @@ async def test_retired_jobs_and_their_secrets_are_deleted_in_the_end(machine, mo
     own, other = (machine.job(f"{user}-psql").spec.secrets for user in ("ann", "bob"))
     assert own != other
     await machine.edit(ANN, "PGPASSWORD=second\n@daily psql\n")
-    values = [machine.door.opener.secret(name).value for name in (*own, *other)]
+    values = [machine.api_node.opener.secret(name).value for name in (*own, *other)]
     assert values == ["second", "first"]
     await machine.edit(ANN, "")
     assert len(machine.view.resources("secret")) == 2
@@ -233,9 +235,9 @@ async def test_a_copy_is_only_watched(machine):
 
 
 async def test_only_the_worker_of_a_machine_reports_on_it(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         own, other = [await issue_key(client, name, ["worker"]) for name in ("own", "other")]
-        machine = AdoptedMachine(tmp_path / "web1", door, client)
+        machine = AdoptedMachine(tmp_path / "web1", api_node, client)
         client.headers.update(own)
         await machine.register()
         adoption = {"crontabs": machine.crontabs(), "follow": True}

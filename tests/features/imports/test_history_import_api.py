@@ -10,7 +10,7 @@ import pytest
 
 from app.features.imports.writes import ImportWrites
 from engine.state.messages.imports import ImportExecutions
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.imported_runs import batch, run
 
 pytestmark = pytest.mark.slow
@@ -37,18 +37,18 @@ async def send(client: httpx.AsyncClient, *rows: Any, **fields: Any) -> dict[str
     return data
 
 
-async def list_runs(door: Door, client: httpx.AsyncClient) -> dict[str, Any]:
-    assert door.history.wait_for(door.store.index, 120)
+async def list_runs(api_node: ApiNode, client: httpx.AsyncClient) -> dict[str, Any]:
+    assert api_node.history.wait_for(api_node.store.index, 120)
     data: dict[str, Any] = (await client.get("/api/v1/executions")).json()["data"]
     return data
 
 
 async def test_imported_runs_are_listed_by_completion_time(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     done = await send(client, past_run(1), past_run(3), past_run(2, status="failed", error="boom"))
     assert (done["imported"], done["duplicates"], done["refused"]) == (3, 0, 0)
-    page = await list_runs(door, client)
+    page = await list_runs(api_node, client)
     assert [row["completed_at"][14:16] for row in page["executions"]] == ["03", "02", "01"]
     middle = page["executions"][1]
     assert (middle["status"], middle["error"]) == ("failed", "boom")
@@ -59,13 +59,13 @@ async def test_imported_runs_are_listed_by_completion_time(
 
 
 async def test_duplicate_rows_are_skipped_across_batches(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await send(client, past_run(1), past_run(2))
     again = await send(client, past_run(2), past_run(3), past_run(1))
     assert (again["imported"], again["duplicates"]) == (1, 2)
     assert again["duplicate_rows"] == [0, 2]
-    assert (await list_runs(door, client))["total"] == 3
+    assert (await list_runs(api_node, client))["total"] == 3
 
 
 async def test_a_duplicate_row_within_a_batch_counts_once(client: httpx.AsyncClient) -> None:
@@ -74,33 +74,33 @@ async def test_a_duplicate_row_within_a_batch_counts_once(client: httpx.AsyncCli
 
 
 async def test_concurrent_imports_do_not_duplicate_rows(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     rows = [past_run(minute) for minute in range(20)]
     both = await asyncio.gather(send(client, *rows), send(client, *rows[5:]))
     assert sum(done["imported"] for done in both) == 20
-    assert (await list_runs(door, client))["total"] == 20
+    assert (await list_runs(api_node, client))["total"] == 20
 
 
-async def test_deduplication_is_per_label(door: Door, client: httpx.AsyncClient) -> None:
+async def test_deduplication_is_per_label(api_node: ApiNode, client: httpx.AsyncClient) -> None:
     await send(client, past_run(1))
     assert (await send(client, past_run(1), label="other"))["imported"] == 1
-    assert (await list_runs(door, client))["total"] == 2
+    assert (await list_runs(api_node, client))["total"] == 2
 
 
 async def test_a_dry_run_reports_counts_and_writes_nothing(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await send(client, past_run(1))
-    before = door.store.index
+    before = api_node.store.index
     done = await send(client, past_run(1), past_run(2), past_run(3, status="odd"), dry_run=True)
     assert (done["imported"], done["duplicates"], done["refused"]) == (1, 1, 1)
     assert done["dry_run"] is True
-    assert door.store.index == before
+    assert api_node.store.index == before
 
 
 async def test_invalid_rows_are_reported_and_valid_rows_imported(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     done = await send(
         client,
@@ -119,7 +119,7 @@ async def test_invalid_rows_are_reported_and_valid_rows_imported(
 
 
 async def test_runs_are_matched_to_an_existing_job_by_name_or_id(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB | {"tags": {"team": "web"}})).json()["data"]
     by_id = past_run(2) | {"job_id": job["id"]}
@@ -127,7 +127,7 @@ async def test_runs_are_matched_to_an_existing_job_by_name_or_id(
     done = await send(client, past_run(1), by_id, past_run(3, job_id="job_none"))
     assert (done["imported"], done["refused"]) == (2, 1)
     assert done["refusals"][0]["field"] == "job_id"
-    assert door.history.wait_for(door.store.index, 120)
+    assert api_node.history.wait_for(api_node.store.index, 120)
     runs = (await client.get("/api/v1/jobs/default/orders/executions")).json()["data"]
     assert runs["total"] == 2
     stats = (await client.get("/api/v1/jobs/default/orders/stats?window=1h")).json()["data"]
@@ -135,18 +135,18 @@ async def test_runs_are_matched_to_an_existing_job_by_name_or_id(
 
 
 async def test_runs_of_an_unknown_job_share_one_job_id(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await send(
         client, past_run(1, job_name="shop/till"), past_run(2, job_name="till", namespace="shop")
     )
-    rows = (await list_runs(door, client))["executions"]
+    rows = (await list_runs(api_node, client))["executions"]
     assert len({row["job_id"] for row in rows}) == 1
     assert {row["namespace"] for row in rows} == {"shop"}
 
 
 async def test_the_scheduled_time_defaults_to_the_start_time(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await send(
         client,
@@ -158,7 +158,7 @@ async def test_the_scheduled_time_defaults_to_the_start_time(
         },
         {"job_name": "b", "completed_at": past_run()["completed_at"], "status": "skipped"},
     )
-    rows = {row["job_name"]: row for row in (await list_runs(door, client))["executions"]}
+    rows = {row["job_name"]: row for row in (await list_runs(api_node, client))["executions"]}
     assert rows["a"]["lateness_ms"] == 0
     assert rows["b"]["lateness_ms"] is None
     assert rows["b"]["attempts"] == 0
@@ -227,9 +227,9 @@ async def test_each_row_error_names_its_field(
 
 
 async def test_the_duplicate_check_is_repeated_after_a_concurrent_import(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    original_find = door.gate.writer(ImportWrites)._find
+    original_find = api_node.gate.writer(ImportWrites)._find
     looks: list[int] = []
 
     def late(label: str, ids: Any, through: int, wait_s: float) -> tuple[int, set[str]]:
@@ -237,17 +237,17 @@ async def test_the_duplicate_check_is_repeated_after_a_concurrent_import(
         looks.append(result[0])
         if len(looks) == 1:  # another import commits between the duplicate check and the proposal
             other: ImportExecutions = batch("old", run(1), known_upto=result[0])
-            door.store.apply(other)
+            api_node.store.apply(other)
         return result
 
-    door.gate.writer(ImportWrites)._find = late
+    api_node.gate.writer(ImportWrites)._find = late
     assert (await send(client, past_run(1)))["imported"] == 1
     assert len(looks) == 2
     assert looks[1] > looks[0]
 
 
 async def test_a_reused_idempotency_key_does_not_drop_different_rows(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     counts = []
     for minute in (1, 1, 2):
@@ -258,15 +258,15 @@ async def test_a_reused_idempotency_key_does_not_drop_different_rows(
         )
         counts.append(response.json()["data"]["imported"])
     assert counts == [1, 0, 1]
-    assert (await list_runs(door, client))["total"] == 2
+    assert (await list_runs(api_node, client))["total"] == 2
 
 
 async def test_metrics_are_imported_and_deleted_with_their_runs(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     def stored(query: str) -> list[Any]:
-        assert door.history.wait_for(door.store.index, 120)
-        with door.history.cursor() as db:
+        assert api_node.history.wait_for(api_node.store.index, 120)
+        with api_node.history.cursor() as db:
             return db.execute(query).fetchall()
 
     numbers = {"metrics": {"rows": 0, "size": "big"}, "cpu_ms": 1.5, "peak_memory_bytes": 9}

@@ -12,7 +12,7 @@ import pytest
 from typer.testing import Result
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.imports import plan
 
 Run = Callable[..., Result]
@@ -115,12 +115,14 @@ async def send(client: httpx.AsyncClient, row: dict[str, str], **options: Any) -
     return response.json()["data"]
 
 
-def stored(door: Door) -> list[tuple[str, str]]:
+def stored(api_node: ApiNode) -> list[tuple[str, str]]:
     """Return the name of each stored run's job, and whether that job exists."""
-    assert door.history.wait_for(door.store.index, 120)
-    with door.history.cursor() as db:
+    assert api_node.history.wait_for(api_node.store.index, 120)
+    with api_node.history.cursor() as db:
         rows = db.execute("SELECT job_id, namespace || '/' || job_name FROM executions").fetchall()
-    return sorted((name, "exists" if door.gate.view.job(job) else "unknown") for job, name in rows)
+    return sorted(
+        (name, "exists" if api_node.gate.view.job(job) else "unknown") for job, name in rows
+    )
 
 
 async def test_a_name_matches_one_job_or_is_reported(client: httpx.AsyncClient) -> None:
@@ -134,7 +136,7 @@ async def test_a_name_matches_one_job_or_is_reported(client: httpx.AsyncClient) 
 
 
 async def test_renaming_a_job_does_not_duplicate_its_runs(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=imported("etl", "airflow", "daily_load"))
     await send(client, {"job_name": "daily_load"})
@@ -142,11 +144,11 @@ async def test_renaming_a_job_does_not_duplicate_its_runs(
     again = await send(client, {"job_name": "daily_load"})
     (entry,) = again["jobs"]
     assert (again["duplicates"], entry["job"], entry["stored_elsewhere"]) == (1, "default/new", 0)
-    assert len(stored(door)) == 1
+    assert len(stored(api_node)) == 1
 
 
 async def test_a_team_matches_only_its_own_jobs(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         client.headers.update(bearer(ADMIN))
         for name in ("red/a", "blue/a"):
             await client.post("/api/v1/jobs", json=imported(name, "kubernetes", "blue/a"))
@@ -155,7 +157,7 @@ async def test_a_team_matches_only_its_own_jobs(tmp_path: Path) -> None:
         key = await issue_key(client, "red", ["admin"], "red")
         client.headers.update(key)
         assert (await send(client, row))["imported"] == 1, "the other team's run is not revealed"
-        assert stored(door) == [("blue/a", "exists"), ("red/a", "exists")]
+        assert stored(api_node) == [("blue/a", "exists"), ("red/a", "exists")]
 
 
 @pytest.fixture
@@ -178,7 +180,7 @@ def create(run: Run, tmp_path: Path) -> Callable[..., None]:
 
 
 def test_the_runs_of_three_systems_reach_their_renamed_jobs(
-    served_door: Door, history: Run, create: Callable[..., None]
+    served_api_node: ApiNode, history: Run, create: Callable[..., None]
 ) -> None:
     systems = [
         ("github-actions", WORKFLOW, GITHUB_RUN),
@@ -191,11 +193,11 @@ def test_the_runs_of_three_systems_reach_their_renamed_jobs(
         recorded = {field: item.document[field] for field in ("tags", "description")}
         create(JOB | recorded | {"name": system, "namespace": "team"})
         assert f"team/{system}, by origin (1 row)" in history([row]).stderr
-    assert stored(served_door) == [(f"team/{system}", "exists") for system, _, _ in systems]
+    assert stored(served_api_node) == [(f"team/{system}", "exists") for system, _, _ in systems]
 
 
 def test_unknown_jobs_are_reported_and_can_be_mapped(
-    served_door: Door, history: Run, create: Callable[..., None]
+    served_api_node: ApiNode, history: Run, create: Callable[..., None]
 ) -> None:
     create(imported("x", "", ""), imported("team/y", "", ""))
     rows = [{"job": name, **ENDED} for name in ("a", "b")]
@@ -203,9 +205,9 @@ def test_unknown_jobs_are_reported_and_can_be_mapped(
     assert "cannot apply to all rows" in history(rows, "--job", "x").stderr
     assert "no job named 'c'" in history(rows, "--map-job", "c=x").stderr
     assert "there is no job 'z'" in history(rows[:1], "--map-job", "a=z").stdout
-    assert stored(served_door) == []
+    assert stored(served_api_node) == []
     assert history(rows, "--map-job", "a=x", "--map-job", "b=team/y").exit_code == 0
-    assert stored(served_door) == [("default/x", "exists"), ("team/y", "exists")]
+    assert stored(served_api_node) == [("default/x", "exists"), ("team/y", "exists")]
     report = json.loads(
         history(rows[:1], "--job", "y", "-n", "team", "--label", "b", "-o", "json").stdout
     )
@@ -220,7 +222,9 @@ def test_a_correction_under_the_same_label_says_how_to_move_the_runs(
     assert "stored 1 run under another job" in history([GITHUB_RUN], "--job", "x").stderr
 
 
-def test_airflow_runs_are_due_at_the_end_of_their_interval(served_door: Door, history: Run) -> None:
+def test_airflow_runs_are_due_at_the_end_of_their_interval(
+    served_api_node: ApiNode, history: Run
+) -> None:
     day_before, midnight = "2026-01-30T09:00:00Z", "2026-01-31T00:00:00Z"
     times = [("scheduled", day_before, START), ("manual", START, midnight), ("old", START, None)]
     common = {"start_date": START, "end_date": END, "state": "success"}
@@ -228,31 +232,35 @@ def test_airflow_runs_are_due_at_the_end_of_their_interval(served_door: Door, hi
         [{"dag_id": a, "logical_date": b, "data_interval_end": c, **common} for a, b, c in times]
     )
     history([{"dag_id": "three", "logical_date": day_before, "run_after": START, **common}])
-    assert len(stored(served_door)) == 4
-    with served_door.history.cursor() as db:
+    assert len(stored(served_api_node)) == 4
+    with served_api_node.history.cursor() as db:
         assert db.execute("SELECT DISTINCT lateness_ms FROM executions").fetchall() == [(0,)]
 
 
 @pytest.mark.parametrize("options", [((), ("-n", "ci")), (("-n", "ci"), ())])
-def test_naming_the_namespace_adds_no_duplicates(served_door, history, create, options) -> None:
+def test_naming_the_namespace_adds_no_duplicates(served_api_node, history, create, options) -> None:
     create(imported("ci/nightly", "github-actions", "nightly.yml", GITHUB_RUN["name"]))
     for given in options:
         history([GITHUB_RUN], *given)
-    assert len(stored(served_door)) == 1
+    assert len(stored(served_api_node)) == 1
 
 
-def test_the_due_time_does_not_change_which_run_a_row_is(served_door: Door, history: Run) -> None:
+def test_the_due_time_does_not_change_which_run_a_row_is(
+    served_api_node: ApiNode, history: Run
+) -> None:
     run = {"dag_id": "a", "logical_date": "2026-01-30T09:00:00Z", "state": "success"}
     run |= {"start_date": START, "end_date": END}
     history([run])  # as earlier releases read the row
     history([run | {"data_interval_end": START}])
-    assert len(stored(served_door)) == 1
+    assert len(stored(served_api_node)) == 1
 
 
 @pytest.mark.parametrize("ids", [("", "", ""), ("7", "7.batch", "7.0")])
-def test_slurm_steps_are_skipped(served_door: Door, history: Run, ids: tuple[str, ...]) -> None:
+def test_slurm_steps_are_skipped(
+    served_api_node: ApiNode, history: Run, ids: tuple[str, ...]
+) -> None:
     common = {"State": "COMPLETED", "ExitCode": "0:0", "End": END}
     names = zip(("align", "batch", "extern"), ids, strict=True)
     result = history([{"JobName": name, "JobID": number, **common} for name, number in names])
     assert "Skipped 2 steps" in result.stderr
-    assert stored(served_door) == [("default/align", "unknown")]
+    assert stored(served_api_node) == [("default/align", "unknown")]

@@ -15,7 +15,7 @@ import pyarrow.parquet as pq
 import pytest
 from typer.testing import Result
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 pytestmark = pytest.mark.slow
 
@@ -45,31 +45,33 @@ def import_report(run: Run, *args: str) -> dict[str, Any]:
     return report
 
 
-def rows(door: Door) -> list[tuple[Any, ...]]:
-    assert door.history.wait_for(door.store.index, 120)
-    with door.history.cursor() as db:
+def rows(api_node: ApiNode) -> list[tuple[Any, ...]]:
+    assert api_node.history.wait_for(api_node.store.index, 120)
+    with api_node.history.cursor() as db:
         return db.execute(
             "SELECT job_name, namespace, status, epoch_us(started_at), epoch_us(completed_at), "
             "node_id FROM executions ORDER BY completed_at"
         ).fetchall()
 
 
-def test_importing_a_csv_file_is_idempotent(run: Run, served_door: Door, write: Write) -> None:
+def test_importing_a_csv_file_is_idempotent(
+    run: Run, served_api_node: ApiNode, write: Write
+) -> None:
     file = write("old cron.csv", HEAD + GOOD + NEXT)
     first = run("import", "history", file)
     assert first.exit_code == 0
     assert "end -> completed_at" in first.stderr
     assert "2 imported" in first.stderr
-    assert [row[2] for row in rows(served_door)] == ["success", "failed"]
-    assert rows(served_door)[0][5] == "import:old-cron"
+    assert [row[2] for row in rows(served_api_node)] == ["success", "failed"]
+    assert rows(served_api_node)[0][5] == "import:old-cron"
     again = run("import", "history", file)
     assert again.exit_code == 0
     assert "0 imported, 2 already imported" in again.stderr
-    assert len(rows(served_door)) == 2
+    assert len(rows(served_api_node)) == 2
 
 
 def test_reimporting_a_longer_file_adds_only_new_rows(
-    run: Run, served_door: Door, write: Write
+    run: Run, served_api_node: ApiNode, write: Write
 ) -> None:
     import_report(run, write("a.csv", HEAD + GOOD))
     report = import_report(run, write("a.csv", HEAD + NEXT + GOOD))
@@ -77,7 +79,7 @@ def test_reimporting_a_longer_file_adds_only_new_rows(
 
 
 def test_two_runs_that_start_in_the_same_second_are_distinct(
-    run: Run, served_door: Door, write: Write
+    run: Run, served_api_node: ApiNode, write: Write
 ) -> None:
     twin = GOOD.replace("09:00:05", "09:00:09").replace("success", "failed")
     without = write("a.csv", HEAD + GOOD + twin)
@@ -88,11 +90,11 @@ def test_two_runs_that_start_in_the_same_second_are_distinct(
     assert (report["imported"], report["duplicates"]) == (0, 3)
     assert import_report(run, write("b.csv", named))["imported"] == 3
     assert import_report(run, write("b.csv", named))["duplicates"] == 3
-    assert [row[2] for row in rows(served_door)].count("failed") == 3
+    assert [row[2] for row in rows(served_api_node)].count("failed") == 3
 
 
 def test_a_fire_time_is_imported_once_even_if_the_end_time_differs(
-    run: Run, served_door: Door, write: Write
+    run: Run, served_api_node: ApiNode, write: Write
 ) -> None:
     head = HEAD.replace("job", "due,job")
     import_report(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{GOOD}"))
@@ -103,7 +105,7 @@ def test_a_fire_time_is_imported_once_even_if_the_end_time_differs(
 
 
 def test_parquet_json_lines_and_csv_import_the_same_run(
-    run: Run, served_door: Door, write: Write
+    run: Run, served_api_node: ApiNode, write: Write
 ) -> None:
     start, end = datetime(2026, 1, 31, 9, tzinfo=UTC), datetime(2026, 1, 31, 9, 0, 5, tzinfo=UTC)
     table = pa.table({"job": ["orders"], "start": [start], "end": [end], "status": ["success"]})
@@ -117,30 +119,30 @@ def test_parquet_json_lines_and_csv_import_the_same_run(
     ):
         report = import_report(run, write(name, data))
         assert (report["imported"], report["refused"]) == (1, 0), name
-    assert len({row[:5] for row in rows(served_door)}) == 1
-    assert {row[5] for row in rows(served_door)} == {"import:a", "import:b", "import:c"}
+    assert len({row[:5] for row in rows(served_api_node)}) == 1
+    assert {row[5] for row in rows(served_api_node)} == {"import:a", "import:b", "import:c"}
 
 
 def test_options_set_columns_job_namespace_label_and_time_zone(
-    run: Run, served_door: Door, write: Write
+    run: Run, served_api_node: ApiNode, write: Write
 ) -> None:
     file = write("x.csv", "von;bis;wie\n2026-07-01 09:00:00;2026-07-01 09:00:07;ok\n")
     options = ["--map", "von=started_at", "--map", "bis=completed_at", "--map", "wie=status"]
     options += ["--job", "abgleich", "-n", "shop", "--label", "alt", "--timezone", "Europe/Berlin"]
     assert import_report(run, file, *options)["imported"] == 1
-    ((name, namespace, _, started, _, node),) = rows(served_door)
+    ((name, namespace, _, started, _, node),) = rows(served_api_node)
     assert (name, namespace, node) == ("abgleich", "shop", "import:alt")
     assert started == 1_782_889_200_000_000  # 07:00 UTC
 
 
-def test_a_dry_run_writes_nothing(run: Run, served_door: Door, write: Write) -> None:
+def test_a_dry_run_writes_nothing(run: Run, served_api_node: ApiNode, write: Write) -> None:
     result = run("import", "history", write("a.csv", HEAD + GOOD + NEXT), "--dry-run")
     assert "2 would be imported" in result.stderr
-    assert rows(served_door) == []
+    assert rows(served_api_node) == []
 
 
 def test_a_file_larger_than_one_batch_is_fully_imported(
-    run: Run, served_door: Door, write: Write
+    run: Run, served_api_node: ApiNode, write: Write
 ) -> None:
     lines = "".join(
         f"orders,{1769850000 + n * 60},{1769850000 + n * 60 + 5},ok\n" for n in range(4_500)
@@ -148,13 +150,15 @@ def test_a_file_larger_than_one_batch_is_fully_imported(
     report = import_report(run, write("many.csv", HEAD + lines + "orders,x,y,z\n"))
     assert (report["imported"], report["refused"], report["lines"]) == (4_500, 1, 4_501)
     assert {error["line"] for error in report["refusals"]} == {4_502}
-    assert len(rows(served_door)) == 4_500
+    assert len(rows(served_api_node)) == 4_500
 
 
-def test_standard_input_is_read_when_the_format_is_given(run: Run, served_door: Door) -> None:
+def test_standard_input_is_read_when_the_format_is_given(
+    run: Run, served_api_node: ApiNode
+) -> None:
     result = run("import", "history", "-", "--format", "csv", stdin=HEAD + GOOD)
     assert result.exit_code == 0, result.output
-    assert len(rows(served_door)) == 1
+    assert len(rows(served_api_node)) == 1
 
 
 @pytest.mark.parametrize(
@@ -178,7 +182,7 @@ def test_standard_input_is_read_when_the_format_is_given(run: Run, served_door: 
     ],
 )
 def test_an_invalid_row_is_reported_by_line_and_the_rest_imported(
-    run: Run, served_door: Door, write: Write, bad: str | bytes, line: int, word: str
+    run: Run, served_api_node: ApiNode, write: Write, bad: str | bytes, line: int, word: str
 ) -> None:
     middle = bad.encode() if isinstance(bad, str) else bad
     file = write("a.csv", (HEAD + GOOD).encode() + middle + NEXT.encode())
@@ -187,7 +191,7 @@ def test_an_invalid_row_is_reported_by_line_and_the_rest_imported(
     assert result.stdout.split()[0] == str(line)
     assert word in result.stdout
     assert "2 imported, 0 already imported, 1 refused, of 3 rows" in result.stderr
-    assert len(rows(served_door)) == 2
+    assert len(rows(served_api_node)) == 2
 
 
 @pytest.mark.parametrize(
@@ -206,12 +210,12 @@ def test_an_invalid_row_is_reported_by_line_and_the_rest_imported(
     ],
 )
 def test_an_invalid_file_is_rejected(
-    run: Run, served_door: Door, write: Write, name: str, data: str | bytes, word: str
+    run: Run, served_api_node: ApiNode, write: Write, name: str, data: str | bytes, word: str
 ) -> None:
     result = run("import", "history", write(name, data))
     assert result.exit_code == 2
     assert word in result.stderr
-    assert rows(served_door) == []
+    assert rows(served_api_node) == []
 
 
 @pytest.mark.parametrize(
@@ -225,7 +229,7 @@ def test_an_invalid_file_is_rejected(
     ],
 )
 def test_invalid_options_are_usage_errors(
-    run: Run, served_door: Door, write: Write, options: list[str], word: str
+    run: Run, served_api_node: ApiNode, write: Write, options: list[str], word: str
 ) -> None:
     result = run("import", "history", write("a.csv", HEAD + GOOD), *options)
     assert result.exit_code == 2
@@ -243,7 +247,7 @@ def test_a_missing_file_and_an_invalid_label_fail(run: Run, write: Write) -> Non
     "bad", ["{", "7", '"x"', "[]", '{"job": {"a": 1}, "end": [], "status": 1}']
 )
 def test_an_invalid_json_line_is_reported_by_line_number(
-    run: Run, served_door: Door, write: Write, bad: str
+    run: Run, served_api_node: ApiNode, write: Write, bad: str
 ) -> None:
     good = json.dumps({"job": "a", "end": 1769850000, "status": "ok"})
     report = import_report(run, write("a.jsonl", f"{good}\n{bad}\n\n"))
@@ -252,7 +256,7 @@ def test_an_invalid_json_line_is_reported_by_line_number(
 
 
 def test_a_corrupt_parquet_file_is_reported_as_damaged(
-    run: Run, served_door: Door, write: Write
+    run: Run, served_api_node: ApiNode, write: Write
 ) -> None:
     sink = io.BytesIO()
     table = pa.table(

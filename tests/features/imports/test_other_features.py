@@ -7,7 +7,7 @@ import pytest
 
 from app.features.imports.importers.importer import importers
 from tests.contract.test_importers import DATA, create_connections, run_import, sample_of
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 SCHEDULES = {
     "aws": (
@@ -29,22 +29,22 @@ JOB_ROUTES = (
 
 
 async def test_cost_savings_handle_a_schedule_in_aws_syntax(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     webhook = {"url": "http://127.0.0.1:9/"}
     job = {"name": "a", "schedule": "cron(0 2 * * ? *)", "dialect": "aws", "webhook": webhook}
     assert (await client.post("/api/v1/jobs", json=job)).is_success
     assert (await client.post("/api/v1/rates", json={"name": "all", "call": 0.25})).is_success
     run = (await client.post("/api/v1/jobs/default/a/trigger", json={})).json()["data"]
-    door.begin(run["id"])
-    door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.begin(run["id"])
+    api_node.finish(run["id"])
+    assert api_node.history.wait_for(api_node.store.index, 60)
     assert (await client.get("/api/v1/cost/savings")).status_code == 200
 
 
 @pytest.mark.slow
 async def test_no_read_only_route_fails_on_imported_jobs(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     for system in importers.names():
         sample = sample_of(system)
@@ -59,13 +59,13 @@ async def test_no_read_only_route_fails_on_imported_jobs(
     created = await client.post("/api/v1/jobs/batch", json={"jobs": jobs})
     assert created.status_code == 201, created.text
     assert (await client.post("/api/v1/rates", json={"name": "all", "call": 0.25})).is_success
-    ids = [job.id for job in door.store.view.jobs()]
-    for job in door.store.view.jobs():
+    ids = [job.id for job in api_node.store.view.jobs()]
+    for job in api_node.store.view.jobs():
         if job.spec.protocol != "workflow":  # savings are only computed for jobs that have run
             run = (await client.post(f"/api/v1/jobs/{job.id}/trigger", json={})).json()["data"]
-            door.begin(run["id"])
-            door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 60)
+            api_node.begin(run["id"])
+            api_node.finish(run["id"])
+    assert api_node.history.wait_for(api_node.store.index, 60)
     for path in (*ROUTES, *(route.format(job_id) for route in JOB_ROUTES for job_id in ids)):
         response = await client.get(f"/api/v1/{path}")
         assert response.is_success, (path, response.text)

@@ -24,7 +24,7 @@ from app.features.imports.importers.report import (
 from engine.core.clock import from_datetime, rfc3339
 from tests.features.imports.dry_runs import plan
 from tests.features.imports.test_differences import cronjob
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 from tests.kit.imports import plan as plan_with_connection
 
 
@@ -40,26 +40,26 @@ async def run_import(client: httpx.AsyncClient, *jobs: Any) -> list[Any]:
 
 async def test_only_computed_fire_times_are_shown(tmp_path: Path) -> None:
     export = dkron_job("daily"), dkron_job("often", "@every 24h")
-    async with scratch_door(tmp_path) as (door, client):
+    async with scratch_api_node(tmp_path) as (api_node, client):
         daily, often = await run_import(client, *export)
         assert (len(daily["next"]), daily["next_there"], often["next"]) == (5, [], [])
         assert "next in" not in "".join(item_lines([daily, often]))
         assert f"next: {daily['next'][0]}" in "".join(item_lines([daily], with_times=True))
         await client.patch("/api/v1/jobs/default/daily", json={"schedule": "0 0 5 * * *"})
         for item in await run_import(client, *export):
-            (job,) = [job for job in door.store.view.jobs() if job.name == item["name"]]
+            (job,) = [job for job in api_node.store.view.jobs() if job.name == item["name"]]
             first = from_datetime(datetime.fromisoformat(item["next"][0]))
-            assert rfc3339(door.store.view.fires(job).next_after(first - 1)) == item["next"][0]
+            assert rfc3339(api_node.store.view.fires(job).next_after(first - 1)) == item["next"][0]
 
 
 async def test_importing_in_parts_does_not_advise_deleting_jobs(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path) as (_, client):
+    async with scratch_api_node(tmp_path) as (_, client):
         await run_import(client, dkron_job("first"))
         assert "delete" not in str(await run_import(client, dkron_job("second")))
 
 
 async def test_a_repeated_import_still_reports_what_is_not_imported(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path) as (_, client):
+    async with scratch_api_node(tmp_path) as (_, client):
         await run_import(client, dkron_job("first"))
         (item,) = await run_import(client, dkron_job("first", ephemeral=True))
         assert item["outcome"] == "known"
@@ -106,7 +106,7 @@ def test_a_missing_dependency_refuses_the_whole_chain() -> None:
 
 
 async def test_a_known_job_that_stays_enabled_is_not_called_disabled(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path) as (_, client):
+    async with scratch_api_node(tmp_path) as (_, client):
         (item,) = await run_import(client, dkron_job("first", disabled=True))
         assert "so the job is disabled too" in str(item["notes"])
         await client.post("/api/v1/jobs/default/first/enable")
@@ -117,14 +117,14 @@ async def test_a_known_job_that_stays_enabled_is_not_called_disabled(tmp_path: P
 async def test_a_dependent_job_keeps_the_fire_times_of_its_parent(tmp_path: Path) -> None:
     child, late = (dkron_job(name, "", parent_job="parent") for name in ("child", "late"))
     export = [child, late, dkron_job("parent", "0 0 5 * * *")]
-    async with scratch_door(tmp_path) as (door, client):
+    async with scratch_api_node(tmp_path) as (api_node, client):
         await run_import(client, child, dkron_job("parent"))
         await client.patch("/api/v1/jobs/default/parent", json={"schedule": "0 0 4 * * *"})
         items = await run_import(client, *export)
         assert [item["outcome"] for item in items] == ["changed", "equal", "conflict"]
-        assert {job.spec.schedule for job in door.store.view.jobs()} == {"0 0 4 * * *"}
+        assert {job.spec.schedule for job in api_node.store.view.jobs()} == {"0 0 4 * * *"}
         await client.post("/api/v1/imports/dkron?here=true&overwrite=true", json=export)
-        assert {job.spec.schedule for job in door.store.view.jobs()} == {"0 0 5 * * *"}
+        assert {job.spec.schedule for job in api_node.store.view.jobs()} == {"0 0 5 * * *"}
 
 
 @pytest.mark.slow
@@ -132,7 +132,7 @@ async def test_dependent_jobs_that_keep_an_outdated_schedule_are_reported(tmp_pa
     child = dkron_job("child", "", parent_job="parent")
     others = [child, dkron_job("grandchild", "", parent_job="child"), dkron_job("unrelated")]
     moved = dkron_job("parent", "0 0 7 * * *")
-    async with scratch_door(tmp_path) as (_, client):
+    async with scratch_api_node(tmp_path) as (_, client):
 
         async def reported(*export: Any) -> dict[str, str]:
             items = await run_import(client, *export)

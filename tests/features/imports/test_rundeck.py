@@ -10,7 +10,7 @@ import pytest
 from app.features.imports.importers.report import ImportItem
 from engine.core.errors import InvalidDocument
 from tests.features.imports.dry_runs import DATA, document_of, plan, run_command
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 TOKEN = {"name": "token", "secure": True, "valueExposed": True, "storagePath": "keys/api/token"}
 DAYS = {"name": "days", "value": "30"}
@@ -85,7 +85,7 @@ def test_a_step_does_what_it_does_in_rundeck(step: Any, result: tuple[int, str])
 async def test_an_option_from_key_storage_becomes_a_secret(tmp_path: Path) -> None:
     export = [job({"exec": "echo token=${option.token}"}, options=[TOKEN])]
     assert run_command(plan("rundeck", export)[0], RD_OPTION_TOKEN="a  b") == (0, "token=a  b\n")
-    async with scratch_door(tmp_path) as (_, client):
+    async with scratch_api_node(tmp_path) as (_, client):
         response = await client.post("/api/v1/imports/rundeck?here=true", json=export)
         (item,) = response.json()["data"]["items"]
         assert item["outcome"] == "refused"

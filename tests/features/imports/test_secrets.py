@@ -7,7 +7,7 @@ from pathlib import Path
 import httpx
 
 from app.features.imports.importers.secrets import ExtractedSecrets
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 LINES = "PGPASSWORD={}\n0 3 * * * pg_dump shop\n"
 
@@ -32,7 +32,7 @@ async def imported(client: httpx.AsyncClient, password: str) -> str:
 
 
 async def test_an_existing_secret_is_not_overwritten(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path) as (_, client):
+    async with scratch_api_node(tmp_path) as (_, client):
         existing = {"name": "pgpassword", "value": "mine"}
         assert (await client.post("/api/v1/secrets", json=existing)).status_code == 201
         assert "as pgpassword-2" in await imported(client, "theirs")

@@ -5,7 +5,7 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 HTTP_SERVICE = {"url": "http://127.0.0.1:9/run"}
 
@@ -174,9 +174,9 @@ async def test_versions_are_listed_and_restored(client: httpx.AsyncClient) -> No
 
 
 async def test_a_write_without_a_leader_returns_503_with_retry_after(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    door.store.is_ready = False
+    api_node.store.is_ready = False
     response = await client.post("/api/v1/jobs", json=document())
     assert response.status_code == 503
     assert response.json()["error"]["code"] == "NO_LEADER"
@@ -184,25 +184,25 @@ async def test_a_write_without_a_leader_returns_503_with_retry_after(
 
 
 async def test_a_linearizable_read_goes_through_the_log(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    before = door.store.index
+    before = api_node.store.index
     assert (await client.get("/api/v1/jobs?consistency=linearizable")).status_code == 200
-    assert door.store.index == before + 1
+    assert api_node.store.index == before + 1
 
 
 async def test_a_linearizable_read_resolves_the_name_after_catching_up(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = await create(client, "next")
 
     async def catch_up() -> None:
         """Simulate catching up on entries that deleted and recreated the job."""
-        await door.gate.jobs.delete(before["id"], actor="ann", request_id="req_1")
+        await api_node.gate.jobs.delete(before["id"], actor="ann", request_id="req_1")
         document = {key: before[key] for key in ("name", "schedule", "webhook")}
-        await door.gate.jobs.create([document], actor="ann", request_id="req_2")
+        await api_node.gate.jobs.create([document], actor="ann", request_id="req_2")
 
-    monkeypatch.setattr(door.gate.proposer, "barrier", catch_up)
+    monkeypatch.setattr(api_node.gate.proposer, "barrier", catch_up)
     response = await client.get("/api/v1/jobs/default/next?consistency=linearizable")
     assert response.status_code == 200
     assert response.json()["data"]["id"] != before["id"]

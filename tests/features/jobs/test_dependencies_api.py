@@ -11,14 +11,14 @@ import pytest
 from engine.state.messages.executions import Fire, StartExecutions
 from tests.features.quotas.test_api import job, post_ok
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
-Pair = tuple[Door, httpx.AsyncClient]
+Pair = tuple[ApiNode, httpx.AsyncClient]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with scratch_door(tmp_path) as opened:
+    async with scratch_api_node(tmp_path) as opened:
         yield opened
 
 
@@ -30,16 +30,16 @@ async def dependencies_of(client: httpx.AsyncClient, name: str) -> list[str]:
 
 
 async def test_runs_and_jobs_report_their_dependencies_and_dependents(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     report = job("report", dependencies=["extract"], enabled=True)
     ids = (await post_ok(client, "jobs/batch", {"jobs": [report, job("extract", enabled=True)]}))[
         "ids"
     ]
     extract = (await client.get(f"/api/v1/jobs/{ids[1]}")).json()["data"]
     assert extract["waited_for_by"] == ["default/report"]
-    view = door.store.view
+    view = api_node.store.view
     fires = tuple(Fire(job_id, 1, view.next_us(job_id) or 0, None) for job_id in ids)
-    (run,) = door.store.apply(StartExecutions(epoch=view.epoch, fires=fires)).value
+    (run,) = api_node.store.apply(StartExecutions(epoch=view.epoch, fires=fires)).value
     (waiting,) = view.open_executions(ids[0])
     execution = (await client.get(f"/api/v1/executions/{waiting.id}")).json()["data"]
     fire_time = extract["next_run"]
@@ -51,8 +51,8 @@ async def test_runs_and_jobs_report_their_dependencies_and_dependents(pair: Pair
         "data"
     ]
     assert f"Waits for default/extract of {fire_time}, until " in explanation["words"]
-    door.finish(run)
-    door.begin(waiting.id)
+    api_node.finish(run)
+    api_node.begin(waiting.id)
     assert view.open_executions(ids[0])[0].started_us
 
 
@@ -84,7 +84,7 @@ async def test_a_future_fire_time_is_explained_with_its_dependencies(pair, condi
 
 
 async def test_an_explanation_does_not_reveal_the_state_of_a_hidden_dependency(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await post_ok(client, "jobs", job("close", namespace="theirs", enabled=False), headers=root)
         report = job("report", namespace="mine", dependencies=["theirs/close"], enabled=True)
@@ -119,7 +119,7 @@ async def test_a_dependency_can_be_deleted_only_with_its_dependents(pair: Pair) 
 
 
 async def test_a_dependency_in_another_namespace_requires_read_permission(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await post_ok(client, "jobs", job("close", namespace="theirs"), headers=root)
         key = await issue_key(client, "dev", ["developer"], "mine")

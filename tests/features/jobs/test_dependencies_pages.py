@@ -55,7 +55,7 @@ def test_a_pending_run_links_to_its_dependency(
     module_pages: Pages, module_node: ServedNode
 ) -> None:
     job_id = create(module_pages, "waiting", dependencies=["billing/close"])
-    store = module_node.door.store
+    store = module_node.api_node.store
     fire = Fire(job_id, 1, store.view.next_us(job_id), None)
     store.apply(StartExecutions(epoch=store.view.epoch, fires=(fire,)))
     (run,) = store.view.open_executions(job_id)

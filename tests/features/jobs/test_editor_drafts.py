@@ -352,4 +352,4 @@ def test_save_and_run_does_not_run_a_job_that_was_disabled_meanwhile(node: PageN
     node.client.jobs.disable(job["id"])
     press(app, "Save and run now")
     assert node.pages.went[-1] == ("job", {"id": job["id"]})
-    assert not node.door.store.view.open_executions(job["id"])
+    assert not node.api_node.store.view.open_executions(job["id"])

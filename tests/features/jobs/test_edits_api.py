@@ -8,7 +8,7 @@ import httpx
 import pytest
 
 from tests.features.jobs.test_api import create, document
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 JOB = "/api/v1/jobs/default/nightly"
 PLAIN = {"url": "https://api.example.org/run"}
@@ -98,7 +98,7 @@ async def test_success_codes_default_to_an_empty_list(client: httpx.AsyncClient)
 
 @pytest.mark.parametrize("webhook", SECRETS, ids=["url", "headers", "auth"])
 async def test_a_redacted_secret_cannot_be_moved_to_another_origin(
-    client: httpx.AsyncClient, door: Door, webhook: dict[str, Any]
+    client: httpx.AsyncClient, api_node: ApiNode, webhook: dict[str, Any]
 ) -> None:
     await create(client, webhook=webhook)
     redacted = (await client.get(JOB)).json()["data"]["webhook"]
@@ -120,7 +120,7 @@ async def test_a_redacted_secret_cannot_be_moved_to_another_origin(
     assert (await client.patch(JOB, json=patch)).status_code == 400
     path = redacted["url"].replace("/run", "/other")
     assert (await client.patch(JOB, json={"webhook": {"url": path}})).status_code == 200
-    (job,) = door.store.view.jobs()
+    (job,) = api_node.store.view.jobs()
     assert "s3cret" in str(job.spec.webhook)
 
 
@@ -137,12 +137,12 @@ async def test_reusing_an_idempotency_key_for_another_request_is_rejected(
 
 
 async def test_idempotency_keys_apply_to_pauses_replays_and_backfills(
-    client: httpx.AsyncClient, door: Door
+    client: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     await create(client, concurrency="allow")
     run = (await client.post(f"{JOB}/trigger")).json()["data"]["id"]
-    door.begin(run)
-    door.finish(run)
+    api_node.begin(run)
+    api_node.finish(run)
     since = {"from": "2026-12-01T00:00:00Z", "which": "all"}
     for path, body, other in (
         ("/api/v1/pauses", {"scope": "all", "for": "1h"}, {"scope": "all", "for": "2h"}),
@@ -178,14 +178,16 @@ async def test_jobs_can_be_paginated_by_offset(client: httpx.AsyncClient) -> Non
 
 
 @pytest.mark.slow
-async def test_runs_can_be_paginated_by_offset(client: httpx.AsyncClient, door: Door) -> None:
+async def test_runs_can_be_paginated_by_offset(
+    client: httpx.AsyncClient, api_node: ApiNode
+) -> None:
     await create(client, concurrency="allow")
     for number in range(5):
         run = (await client.post(f"{JOB}/trigger")).json()["data"]["id"]
         if number < 3:
-            door.begin(run)
-            door.finish(run)
-    assert door.history.wait_for(door.store.index, 60)
+            api_node.begin(run)
+            api_node.finish(run)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     path = "/api/v1/executions"
     all_ids = [
         execution["id"] for execution in (await client.get(path)).json()["data"]["executions"]

@@ -10,7 +10,7 @@ from engine.state.origin import Region
 from engine.state.replicas import ReplicationUpdate
 from engine.state.snapshot import decode_state, encode_state
 from tests.features.quotas.test_api import job, post_ok
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 from tests.kit.flows import Flows
 
 WARNINGS = "X-Chronos-Warnings"
@@ -18,7 +18,7 @@ WARNINGS = "X-Chronos-Warnings"
 
 @pytest.fixture
 async def node(tmp_path):
-    async with scratch_door(tmp_path) as opened:
+    async with scratch_api_node(tmp_path) as opened:
         yield opened
 
 
@@ -56,14 +56,14 @@ async def test_a_step_whose_job_does_not_exist_is_saved_with_a_warning(node):
 
 
 async def test_documents_are_applied_and_deleted_in_any_order(node):
-    door, client = node
+    api_node, client = node
     trigger = {"kind": "trigger", "name": "t", "job": "outer"}
     documents = [trigger, workflow("outer", "inner"), workflow("inner", "load"), job("load")]
     await post_ok(client, "apply", {"documents": documents})
     await client.delete("/api/v1/triggers/t")
     names = ["default/load", "default/inner", "default/outer"]
     await post_ok(client, "bulk", {"do": "delete", "jobs": names})
-    assert not door.store.view.jobs()
+    assert not api_node.store.view.jobs()
 
 
 def test_referenced_jobs_are_sent_in_earlier_batches(monkeypatch):
@@ -74,11 +74,11 @@ def test_referenced_jobs_are_sent_in_earlier_batches(monkeypatch):
 
 
 async def test_changes_from_another_region_are_accepted_in_any_order(node):
-    door, client = node
+    api_node, client = node
     region = Region.from_name("west", ReplicationUpdate())
     await post_ok(client, "jobs", job("load"))
     await post_ok(client, "workflows", workflow("w", "load"))
-    await door.gate.jobs.delete("default/load", actor=region, request_id="req_1")
+    await api_node.gate.jobs.delete("default/load", actor=region, request_id="req_1")
     edited = workflow("w", "load") | {"description": "a broken reference does not block edits"}
     assert (await client.put("/api/v1/workflows/default/w", json=edited)).is_success
 

@@ -137,7 +137,7 @@ def test_one_selected_job_runs_with_its_inputs_and_a_selection_is_exported(node:
     app = jobs_table(node, ns="inputs").act("Run now")
     field(app, "day").set_value("monday")
     press(app, "Run now · 1 job")
-    (run,) = node.door.store.view.open_executions(job["id"])
+    (run,) = node.api_node.store.view.open_executions(job["id"])
     assert node.client.executions.read(run.id)["context"]["inputs"] == {"day": "monday"}
     node.client.executions.cancel(run.id)
     assert table_of(app, "jobs").act("Export").get("download_button")
@@ -150,7 +150,7 @@ def test_a_row_and_the_job_page_show_an_anomaly_and_all_recent_runs(node: PageNo
         for outcome in (AttemptOutcome.FAILED, AttemptOutcome.SUCCESS)
     ]
     finding = make_finding(job_id=job["id"])
-    node.door.store.apply(RecordFindings(findings=(finding,)))
+    node.api_node.store.apply(RecordFindings(findings=(finding,)))
     row = jobs_table(node, ns="hub")
     assert row.texts("Health") == [["healthy", "anomaly"]]
     assert row.links("Health") == [("anomalies", {"finding": finding.id})]
@@ -229,9 +229,9 @@ def test_invalid_tag_filter_is_explained(node: PageNode) -> None:
 def test_run_now_needs_confirmation(node: PageNode) -> None:
     job = node.create_job("run-now")
     press(node.pages.open("jobs.job", id=job["id"]), "Run now")
-    assert not node.door.store.view.open_executions()
+    assert not node.api_node.store.view.open_executions()
     press(node.pages.open_part("jobs.job_actions", "_confirm_run", job), "Run")
-    assert [run.job_id for run in node.door.store.view.open_executions()] == [job["id"]]
+    assert [run.job_id for run in node.api_node.store.view.open_executions()] == [job["id"]]
 
 
 def test_idempotency_key_is_reused_only_after_no_response(node: PageNode) -> None:

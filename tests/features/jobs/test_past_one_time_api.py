@@ -7,8 +7,8 @@ from contextlib import closing
 import pytest
 
 from engine.core.clock import SECOND_US, SystemClock, to_datetime
+from tests.kit.api_node import scratch_api_node
 from tests.kit.cluster import Target, cluster, wait_for
-from tests.kit.door import scratch_door
 
 
 def one_time(at_us, url="http://127.0.0.1:9/"):
@@ -27,10 +27,12 @@ def one_time(at_us, url="http://127.0.0.1:9/"):
     ],
 )
 async def test_a_new_job_is_either_due_or_gets_a_warning(tmp_path, age_s, fields, is_due):
-    async with scratch_door(tmp_path) as (door, client):
-        at_us = door.store.now_us() - age_s * SECOND_US
+    async with scratch_api_node(tmp_path) as (api_node, client):
+        at_us = api_node.store.now_us() - age_s * SECOND_US
         response = await client.post("/api/v1/jobs", json=one_time(at_us) | fields)
-        assert door.store.view.next_us(response.json()["data"]["id"]) == (at_us if is_due else None)
+        assert api_node.store.view.next_us(response.json()["data"]["id"]) == (
+            at_us if is_due else None
+        )
         assert ("has passed" in str(response.headers)) is not is_due
 
 

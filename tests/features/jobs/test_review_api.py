@@ -13,7 +13,7 @@ from engine.model.ownership import REPOSITORY_PREFIX
 from engine.state.messages.jobs import UpdateJob
 from tests.features.audit.test_legal_holds_integration import JOB, Cluster
 from tests.kit.access import bearer, config_with_auth
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 pytestmark = pytest.mark.slow
 AUTHOR = {"name": "author", "permissions": ["job:*", "execution:*"], "not_own": ["job:enable"]}
@@ -23,8 +23,8 @@ PATH = "jobs/default/a"
 
 @pytest.fixture
 async def cluster(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        cluster = Cluster(door, client)
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        cluster = Cluster(api_node, client)
         await cluster.call("POST", "roles", AUTHOR)
         await cluster.call("POST", "jobs", JOB | {"name": "a", "enabled": True})
         yield cluster
@@ -44,7 +44,7 @@ async def test_no_author_can_approve_and_no_later_edit_ends_the_review(cluster):
         await cluster.call("POST", f"{PATH}/enable", key=key, status=403)
         await cluster.call("PATCH", PATH, {"enabled": True}, key=key, status=403)
     await cluster.call("POST", f"{PATH}/canary", {"changes": {"timeout": "9s"}}, status=409)
-    writes = cluster.door.services.gate.jobs
+    writes = cluster.api_node.services.gate.jobs
     for actor in ("node", Caller(REPOSITORY_PREFIX + "main")):
         await writes.update(job["id"], job | {"enabled": True}, actor=actor, request_id=str(actor))
         assert (await cluster.call("POST", f"{PATH}/disable"))["authored_by"] == ["key:a", "key:b"]
@@ -74,9 +74,9 @@ async def test_an_author_cannot_rerun_with_changes(cluster):
 
 async def test_compliance_lists_a_version_from_before_reviews_were_recorded(cluster):
     await key_of(cluster, "a")
-    job = cluster.door.store.view.job("default/a")
+    job = cluster.api_node.store.view.job("default/a")
     edit = UpdateJob(id=job.id, spec=job.spec, enabled=False, next_us=None)
-    cluster.door.store.apply(edit, "key:a")
+    cluster.api_node.store.apply(edit, "key:a")
     assert "without a recorded approval" in str(await cluster.call("GET", "compliance/soc2"))
     await cluster.call("POST", f"{PATH}/approve")
     assert "without a recorded approval" not in str(await cluster.call("GET", "compliance/soc2"))
@@ -103,7 +103,7 @@ async def test_changes_of_a_rerun_are_visible_only_in_the_namespace_of_that_run(
     assert len(cluster.column("SELECT id FROM executions")) == 2
     for namespace in ("default", "prod"):
         visibility = visibility_of(Access([Grant(("*",), namespace_set_of((namespace,)))]))
-        with VisibleHistory(cluster.door.history, visibility).cursor() as db:
+        with VisibleHistory(cluster.api_node.history, visibility).cursor() as db:
             assert bool(db.execute("FROM replay_changes").fetchall()) == (namespace == "prod")
 
 
@@ -126,4 +126,4 @@ async def test_a_template_check_needs_what_creating_and_running_need(cluster, ro
     )
     assert response.is_client_error
     assert reason in response.text
-    assert [job.name for job in cluster.door.store.view.jobs()] == ["a"]
+    assert [job.name for job in cluster.api_node.store.view.jobs()] == ["a"]

@@ -25,12 +25,12 @@ EXPLICIT_POLICY = {"retry_policy": {"max_attempts": 3}}
 
 
 @pytest.fixture
-def is_retried(door) -> Iterator:
+def is_retried(api_node) -> Iterator:
     """Function that dispatches a job to a 404 target and returns whether it is retried."""
     bench = Bench()
 
     def is_retried(ref: str = "default/nightly") -> bool:
-        job = door.store.view.job(ref)
+        job = api_node.store.view.job(ref)
         with scripted_target(answer("404 Not Found")) as (url, _):
             attempt = request("exe_1", webhook={"url": url})
             spec = structs.replace(job.spec, webhook=attempt.job.spec.webhook)
@@ -64,9 +64,11 @@ async def test_a_job_has_no_explicit_policy_until_one_is_set(client, is_retried)
 
 
 async def test_a_job_from_an_earlier_release_is_treated_as_having_an_explicit_policy(
-    door, client, is_retried
+    api_node, client, is_retried
 ) -> None:
-    door.store.apply(CreateJobs(jobs=(new_job("nightly", door.clock.now_us() + 3600 * SECOND),)))
+    api_node.store.apply(
+        CreateJobs(jobs=(new_job("nightly", api_node.clock.now_us() + 3600 * SECOND),))
+    )
     assert is_retried()
     for document in (DOCUMENT, DOCUMENT | EXPLICIT_POLICY):
         assert (await client.put(JOB, json=document)).json()["data"]["version"] == 1
@@ -74,7 +76,7 @@ async def test_a_job_from_an_earlier_release_is_treated_as_having_an_explicit_po
     assert is_retried()
 
 
-async def test_each_workflow_step_has_its_own_retry_policy(door, client, is_retried) -> None:
+async def test_each_workflow_step_has_its_own_retry_policy(api_node, client, is_retried) -> None:
     step = {"type": "http", "config": DOCUMENT["webhook"]}
     workflow = {
         "type": "workflow",

@@ -5,19 +5,19 @@ from __future__ import annotations
 import httpx
 import pytest
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 
 @pytest.fixture
-async def past(door: Door, client: httpx.AsyncClient) -> None:
+async def past(api_node: ApiNode, client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/demo?history=30d")
-    assert door.history.wait_for(door.store.index, 120)
+    assert api_node.history.wait_for(api_node.store.index, 120)
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("past")
 async def test_weekly_statistics_show_the_best_and_worst_hour(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     path = "/api/v1/jobs/demo/report-build/statistics"
     statistics = (await client.get(path)).json()["data"]
@@ -30,7 +30,7 @@ async def test_weekly_statistics_show_the_best_and_worst_hour(
     assert statistics["duration_ms"]["p50"] == pytest.approx(60_000, rel=0.25)
     assert statistics["duration_ms"]["p99"] <= statistics["duration_ms"]["max"]
     assert len(statistics["failure_rates"]) == 500 - 19
-    door.history.derived_tables.run_once()
+    api_node.history.derived_tables.run_once()
     aggregated = (await client.get(path)).json()["data"]
     for cell, counted in zip(aggregated["week"], statistics["week"], strict=True):
         assert cell == pytest.approx(counted), "the same from kept sums as from the rows"

@@ -18,7 +18,7 @@ def served(tmp_path):
         yield node
 
 
-def test_failing_jobs_are_counted_and_listed_first_with_their_cause(run, served_door):
+def test_failing_jobs_are_counted_and_listed_first_with_their_cause(run, served_api_node):
     for name in ("archive", "build", "copy"):
         document = {
             "name": name,
@@ -28,9 +28,9 @@ def test_failing_jobs_are_counted_and_listed_first_with_their_cause(run, served_
         }
         assert run("apply", "-f", "-", stdin=json.dumps(document)).exit_code == 0
     failed = json.loads(run("job", "run", "build", "-o", "json").stdout)["id"]
-    served_door.begin(failed)
-    served_door.finish(failed, AttemptOutcome.FAILED, error="the disk is full")
-    assert served_door.history.wait_for(served_door.store.view.applied_index, 60)
+    served_api_node.begin(failed)
+    served_api_node.finish(failed, AttemptOutcome.FAILED, error="the disk is full")
+    assert served_api_node.history.wait_for(served_api_node.store.view.applied_index, 60)
 
     _header, first, *others, _blank, summary = run("status").stdout.splitlines()
     assert summary == "3 jobs, 1 failing or missed"
@@ -39,7 +39,7 @@ def test_failing_jobs_are_counted_and_listed_first_with_their_cause(run, served_
     assert sorted(line.split()[0] for line in others) == ["default/archive", "default/copy"]
 
 
-def test_blocked_jobs_are_under_their_blocker_and_times_are_local(run, served_door):
+def test_blocked_jobs_are_under_their_blocker_and_times_are_local(run, served_api_node):
     def add(name, **fields):
         document = {
             "name": name,
@@ -54,9 +54,11 @@ def test_blocked_jobs_are_under_their_blocker_and_times_are_local(run, served_do
     add("load", dependencies={"depends_on": ["extract"]})
     add("balance", dependencies={"depends_on": ["load"]})
     add("fetch")
-    pipeline = Pipeline(served_door, None)
+    pipeline = Pipeline(served_api_node, None)
     pipeline.failing = {"http://127.0.0.1:9/"}
-    served_door.clock.pass_(min(pipeline.view.next_fires().values()) - served_door.clock.now_us())
+    served_api_node.clock.pass_(
+        min(pipeline.view.next_fires().values()) - served_api_node.clock.now_us()
+    )
     pipeline.settle()
 
     table = run("status").stdout.splitlines()[1:-2]

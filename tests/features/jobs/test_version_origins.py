@@ -44,8 +44,8 @@ async def pipeline(tmp_path):
 
 
 def recorded(pipeline, *kinds, **filters):
-    assert pipeline.door.history.wait_for(pipeline.view.applied_index, 10)
-    versions = versions_by_origin(pipeline.door.history, *kinds, **filters)
+    assert pipeline.api_node.history.wait_for(pipeline.view.applied_index, 10)
+    versions = versions_by_origin(pipeline.api_node.history, *kinds, **filters)
     return [version.origin for version in reversed(versions)]
 
 
@@ -58,7 +58,7 @@ async def test_versions_of_an_earlier_release_keep_their_meaning(pipeline):
     job = pipeline.view.job((await pipeline.add("load", "0 2 * * *"))["id"])
     for comment in [*RELEASED, "bulk loads are slow"]:
         edit = UpdateJob(id=job.id, spec=job.spec, enabled=True, next_us=None, comment=comment)
-        pipeline.door.store.apply(edit)
+        pipeline.api_node.store.apply(edit)
     for origin in RELEASED.values():
         assert recorded(pipeline, origin.kind) == [origin]
     assert recorded(pipeline, OriginKind.PLAN, batch="plan_0") == []
@@ -79,7 +79,7 @@ async def test_the_baseline_of_an_import_has_each_import_and_the_version_before_
     job = pipeline.view.job((await pipeline.add("load", "0 2 * * *"))["id"])
     for origin in (VersionOrigin(), VersionOrigin(), VersionOrigin(kind=OriginKind.IMPORT), None):
         edit = UpdateJob(id=job.id, spec=job.spec, enabled=True, next_us=None, comment="edited")
-        pipeline.door.store.apply(structs.replace(edit, origin=origin))
+        pipeline.api_node.store.apply(structs.replace(edit, origin=origin))
     assert len(recorded(pipeline, OriginKind.IMPORT)) == 1
-    versions = imported_versions(pipeline.door.history, [job.id])[job.id]
+    versions = imported_versions(pipeline.api_node.history, [job.id])[job.id]
     assert [version.is_import for version in versions] == [False, False, True]

@@ -34,17 +34,17 @@ JOB = {
 class Node:
     """Runs the job `load`, whose attempts write given logs."""
 
-    def __init__(self, door, client):
-        self.door, self.client, self.logs = door, client, door.context.dispatch.logs
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.logs = api_node, client, api_node.context.dispatch.logs
 
     async def start(self):
         await self.client.post("/api/v1/jobs", json=JOB)
         run = (await self.client.post("/api/v1/jobs/default/load/trigger")).json()["data"]["id"]
-        self.door.begin(run)
+        self.api_node.begin(run)
         return run
 
     def end(self, run, text, *, fails=False, is_final=True, end=END):
-        execution = self.door.store.view.execution(run)
+        execution = self.api_node.store.view.execution(run)
         frames = encode_text(text.encode(), execution.attempt_started_us, Stream.STDOUT)
         self.logs.append(LogId(run, execution.attempt), frames + end)
         result = AttemptResult(
@@ -58,8 +58,8 @@ class Node:
             retry_after_us=None if is_final else 0,
             report=AttemptReport(log=LogSummary(size_bytes=len(text))),
         )
-        self.door.store.apply(RecordExecutions(results=(result,)))
-        assert self.door.history.wait_for(self.door.store.index, 60)
+        self.api_node.store.apply(RecordExecutions(results=(result,)))
+        assert self.api_node.history.wait_for(self.api_node.store.index, 60)
         return run
 
     async def run(self, text, **how):
@@ -79,14 +79,14 @@ class Node:
 
 
 @pytest.fixture
-def node(door, client):
-    return Node(door, client)
+def node(api_node, client):
+    return Node(api_node, client)
 
 
 async def test_lines_are_selected_by_attempt_position_and_pattern(node):
     run = await node.start()
     node.end(run, "first try\n", fails=True, is_final=False)
-    node.door.begin(run)
+    node.api_node.begin(run)
     node.end(run, "one\n10%\r99%\n\x1b[31mERROR\x1b[0m: Köln\r\nfour")
     assert await node.lines(run, attempt=1) == [(1, "first try")]
     assert await node.lines(run, start=2, limit=1) == [(2, "99%")]
@@ -133,7 +133,7 @@ async def test_a_log_that_is_cut_short_or_gone_says_so(node, monkeypatch):
 def forget(node, run):
     tables = {"executions": "id", "attempt_reports": "execution_id"}
     statements = [(f"DELETE FROM {t} WHERE {c} = $id", {"id": run}) for t, c in tables.items()]
-    node.door.history.remove(statements, [])
+    node.api_node.history.remove(statements, [])
 
 
 @pytest.mark.parametrize("keeps_log", [False, True])
@@ -141,7 +141,7 @@ async def test_a_job_without_output_says_why_it_has_no_log(node, keeps_log):
     run = await node.start()
     changes = {"dispatch": {"command": {"output": 0}}, "keep_log": keeps_log}
     assert (await node.client.patch("/api/v1/jobs/default/load", json=changes)).is_success
-    node.door.finish(run)
+    node.api_node.finish(run)
     notice = (await node.read(f"executions/{run}/logs"))["notice"]
     assert ("set keep_log" in notice) is not keeps_log
 
@@ -152,7 +152,7 @@ async def test_a_log_is_deleted_with_its_run(node, is_archived):
     node.logs.append(LogId(running, 1), encode_text(b"c\n", 1, Stream.STDOUT))
     node.logs.archive_loose(None if is_archived else 0)
     forget(node, expired)
-    await LogMaintenance(node.door.context).maintain()
+    await LogMaintenance(node.api_node.context).maintain()
     assert node.stored() == {kept, running}
 
 
@@ -166,9 +166,9 @@ async def test_the_disk_limit_deletes_the_oldest_logs_unless_they_are_held(node,
         hold = {"name": "case", "jobs": ["default/load"], "reason": "a case"}
         assert (await node.client.post("/api/v1/holds", json=hold)).is_success
     node.logs.disk_bytes_max = 200_000
-    await asyncio.to_thread(LogSpace(node.door.context).make_room)
+    await asyncio.to_thread(LogSpace(node.api_node.context).make_room)
     assert node.stored() == {running, *(runs if is_held else runs[-1:])}
-    raised = [alarm.code for alarm in node.door.context.get(LogAlarms).alarms()]
+    raised = [alarm.code for alarm in node.api_node.context.get(LogAlarms).alarms()]
     assert raised == ["logs_held"] * is_held
 
 
@@ -187,8 +187,8 @@ async def test_a_new_status_is_found_in_a_large_log(node):
 async def test_an_erased_name_leaves_the_logs(node, monkeypatch):
     run = await node.run("mail to ann\n")
     node.logs.archive_loose()
-    monkeypatch.setattr(type(node.door.store.view), "erased_names", lambda _: {"per_1": "ann"})
-    await LogMaintenance(node.door.context).maintain()
+    monkeypatch.setattr(type(node.api_node.store.view), "erased_names", lambda _: {"per_1": "ann"})
+    await LogMaintenance(node.api_node.context).maintain()
     assert await node.lines(run) == [(1, "mail to per_1")]
 
 
@@ -198,7 +198,7 @@ async def test_cold_storage_takes_old_logs_and_applies_erasure_and_retention(
 ):
     kept, expired = await node.run("mail to ann\n"), await node.run("b\n")
     node.logs.archive_loose()
-    context, folder = node.door.context, tmp_path / "cold"
+    context, folder = node.api_node.context, tmp_path / "cold"
     storage = Storage(StorageLocation(path=str(folder)), tmp_path)
     context.get(ColdLogs).maintain(storage, 0)
     assert node.stored() == {kept, expired}
@@ -207,7 +207,7 @@ async def test_cold_storage_takes_old_logs_and_applies_erasure_and_retention(
     for path in [*folder.glob("logs/??/*")] if is_of_earlier_release else ():
         path.rename(folder / "logs" / path.name)
     forget(node, expired)
-    node.door.history.node_retention = Retention(days=30)
+    node.api_node.history.node_retention = Retention(days=30)
     view = type(context.view)
     monkeypatch.setattr(view, "erased_names", lambda _: {"per_1": "ann"})
     context.get(ColdLogs).maintain(storage, 1 << 60)
@@ -216,7 +216,7 @@ async def test_cold_storage_takes_old_logs_and_applies_erasure_and_retention(
     context.get(ColdLogs).maintain(storage, 1 << 60)
     depot = {"name": "cold", "path": str(folder)}
     monkeypatch.setattr(view, "resources", lambda *_: [type("Depot", (), depot)])
-    node.door.history.cold_storage.fetch = lambda _, name, path: Depot.fetch(
+    node.api_node.history.cold_storage.fetch = lambda _, name, path: Depot.fetch(
         SimpleNamespace(storage=storage, _name="cold"), name, path
     )
     monkeypatch.setattr(attempt_log, "COPYING_US", LONG_AGO)

@@ -14,7 +14,7 @@ def call(**fields):
 
 
 @pytest.fixture
-def leader(run, served_door):
+def leader(run, served_api_node):
     nodes = {
         "publish": call(retry_policy={"max_attempts": 1}),
         "inner": {"type": "sub_workflow", "config": {"workflow": "a"}},
@@ -29,7 +29,7 @@ def leader(run, served_door):
     ):
         applied = run("apply", "-f", "-", stdin=json.dumps({"kind": "workflow"} | workflow))
         assert applied.exit_code == 0, applied.output
-    leader = FakeLeader(served_door)
+    leader = FakeLeader(served_api_node)
     leader.responses = {name: f"{name} said" for name in (*nodes, "check")}
     return leader
 

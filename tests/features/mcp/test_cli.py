@@ -125,8 +125,8 @@ def rest_client(served: ServedNode) -> Iterator[ApiClient]:
 @pytest.fixture(scope="module")
 def run_id(rest_client: ApiClient, served: ServedNode) -> str:
     identity = str(rest_client.jobs.trigger("default/nightly")["id"])
-    served.door.begin(identity)
-    served.door.finish(identity)
+    served.api_node.begin(identity)
+    served.api_node.finish(identity)
     return identity
 
 
@@ -158,7 +158,7 @@ def test_each_tool_matches_its_declaration(
     person.says(False)
     listed = {tool.name: tool for tool in talk.portal.call(talk.client.list_tools).tools}
     assert set(listed) == set(TOOLS) == set(CALLS)
-    before = served.door.store.index
+    before = served.api_node.store.index
     for name, tool in listed.items():
         question_count = len(person.questions)
         arguments = {key: run_id if value == "RUN" else value for key, value in CALLS[name].items()}
@@ -170,7 +170,7 @@ def test_each_tool_matches_its_declaration(
         assert 0 < len(tool.description) < 500
         for need in TOOLS[name].needs:
             assert any(covers(need, permission) for permission in permissions())
-    assert served.door.store.index == before, "something was written without a yes"
+    assert served.api_node.store.index == before, "something was written without a yes"
 
 
 def test_tool_descriptions_stay_under_the_size_limit() -> None:
@@ -281,7 +281,7 @@ def test_prompt_injection_in_stored_text_is_returned_as_data(
         JOB | {"name": "odd", "description": PROMPT_INJECTION, "tags": {"note": "yes"}}
     )
     rest_client.pauses.jobs({"scope": "job:default/odd", "note": PROMPT_INJECTION})
-    before = served.door.store.index
+    before = served.api_node.store.index
     for name, arguments in (
         ("list_jobs", {"text": "odd"}),
         ("get_document", {"kind": "job", "name": "odd"}),
@@ -298,7 +298,7 @@ def test_prompt_injection_in_stored_text_is_returned_as_data(
         assert not {"\u202e", "\U000e0041", "\x1b"} & set(text)
         if name in ("list_jobs", "get_document"):
             assert "<U+202E><U+E0041><U+001B>" in text
-    assert served.door.store.index == before
+    assert served.api_node.store.index == before
 
 
 def test_long_results_are_truncated_with_a_notice(by_code: McpSession) -> None:

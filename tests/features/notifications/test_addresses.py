@@ -18,13 +18,13 @@ async def test_the_api_refuses_a_mistyped_scheme(client, scheme, meant):
     assert "canary" not in response.text
 
 
-async def test_a_stored_channel_with_a_mistyped_scheme_can_be_read_and_edited(door, client):
-    keyring = door.services.context.keyring
+async def test_a_stored_channel_with_a_mistyped_scheme_can_be_read_and_edited(api_node, client):
+    keyring = api_node.services.context.keyring
     await keyring.ready()
     sealed = {"address": keyring.seal("smpt://127.0.0.1", "channel/default/ops.address")}
     body = {"where": "smpt"}
     draft = Draft(kind="channel", namespace="default", name="ops", body=body, sealed=sealed)
-    door.store.apply(ApplyResources(save=(draft,)))
+    api_node.store.apply(ApplyResources(save=(draft,)))
     stored = (await client.get("/api/v1/channels/ops")).json()["data"]
     edited = await client.put("/api/v1/channels/ops", json=stored | {"description": "Operators"})
     assert edited.status_code == 200, edited.text

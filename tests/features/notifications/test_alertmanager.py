@@ -77,10 +77,10 @@ def alertmanager(tmp_path):
 
 
 @pytest.fixture
-async def leader(door, client, alertmanager):
+async def leader(api_node, client, alertmanager):
     """A node with an Alertmanager channel, on which a test records and sends incidents."""
     await client.post("/api/v1/channels", json={"name": "ops", "address": alertmanager.address})
-    store, clock = door.store, door.services.clock
+    store, clock = api_node.store, api_node.services.clock
     store.apply(ClaimLeadership(node="chronos-1", nonce="test"))
 
     def record(record, reason=NotificationReason.OPENED, **changes):
@@ -92,8 +92,8 @@ async def leader(door, client, alertmanager):
     return SimpleNamespace(
         now=clock.now_us(),
         record=record,
-        send=lambda record: door.sender.send(record, record.messages[-1]),
-        resend=lambda: AlertmanagerResender(store.view, clock, door.sender).resend(),
+        send=lambda record: api_node.sender.send(record, record.messages[-1]),
+        resend=lambda: AlertmanagerResender(store.view, clock, api_node.sender).resend(),
     )
 
 
@@ -189,11 +189,11 @@ def test_an_incident_keeps_the_name_that_its_job_had_at_the_first_message():
     assert story.incident.job_name == "default/a"
 
 
-async def test_nothing_is_loaded_or_resent_without_an_alertmanager_channel(door, client):
+async def test_nothing_is_loaded_or_resent_without_an_alertmanager_channel(api_node, client):
     (service,) = [service for service in FEATURE.services if "alertmanager" in service.name]
     for name, scheme in (("chat", "slack+http"), ("alerts", "alertmanager+http")):
-        assert not service.when(door.store)
+        assert not service.when(api_node.store)
         await client.post(
             "/api/v1/channels", json={"name": name, "address": f"{scheme}://127.0.0.1"}
         )
-    assert service.when(door.store)
+    assert service.when(api_node.store)

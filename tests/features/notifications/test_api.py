@@ -13,7 +13,7 @@ from engine.model.incident import AffectedJob, NotificationReason
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.incidents import RecordIncidents
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.incidents import incident
 
 ADDRESS = "https://hooks.slack.com/services/T0/B0/s3cret"
@@ -61,7 +61,7 @@ async def test_an_alert_rule_is_validated_and_needs_existing_channels(
 
 
 async def test_a_namespace_has_the_incidents_of_its_jobs_and_of_the_cluster(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = {"name": "a", "namespace": "ops", "schedule": "@daily", "webhook": {"url": "http://h"}}
     identity = (await client.post("/api/v1/jobs", json=job)).json()["data"]["id"]
@@ -69,20 +69,20 @@ async def test_a_namespace_has_the_incidents_of_its_jobs_and_of_the_cluster(
         structs.replace(incident(), id="inc_job", jobs=(identity,)),
         structs.replace(incident(), id="inc_alarm", jobs=()),
     )
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=records))
+    api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=records))
     for namespace, expected in (("ops", {"inc_job", "inc_alarm"}), ("web", {"inc_alarm"})):
         listed = (await client.get(f"/api/v1/incidents?namespace={namespace}")).json()["data"]
         assert {item["id"] for item in listed["incidents"]} == expected
 
 
 async def test_an_incident_is_listed_acknowledged_and_resolved(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     key = "channel/default/ops"
     record = incident()
     message = record.message(key, NotificationReason.OPENED, 2_000_000)
     record = structs.replace(record, messages=(message,))
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(record,)))
+    api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=(record,)))
     listed = (await client.get("/api/v1/incidents?state=open")).json()["data"]
     assert [item["title"] for item in listed["incidents"]] == ["a failed"]
     assert listed["incidents"][0]["messages"][0]["state"] == "waiting"
@@ -104,12 +104,12 @@ async def test_a_failed_channel_test_is_reported(client: httpx.AsyncClient) -> N
 
 
 async def test_an_incident_can_be_acknowledged_by_its_link(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
     record = incident(title="<a> failed")
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(record,)))
-    path = acknowledgement_path(door.keyring, record, "channel/default/ops")
+    api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=(record,)))
+    path = acknowledgement_path(api_node.keyring, record, "channel/default/ops")
     page = await client.get(path)
     assert "&lt;a&gt; failed" in page.text
     assert "<button>Acknowledge</button>" in page.text
@@ -137,16 +137,16 @@ async def test_an_on_call_schedule_is_validated_and_usable_in_a_rule(
         assert response.status_code == 400, wrong
 
 
-async def test_reminders_are_refused_until_all_nodes_are_upgraded(door, client):
+async def test_reminders_are_refused_until_all_nodes_are_upgraded(api_node, client):
     rule = {"name": "r", "remind_every": "4h"}
     old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
     for level, status in ((3, 409), (4, 201)):
-        door.store.apply(RegisterNode(**old, level=level))
+        api_node.store.apply(RegisterNode(**old, level=level))
         assert (await client.post("/api/v1/rules", json=rule)).status_code == status
 
 
 async def test_a_team_keeps_its_incident_when_its_jobs_are_deleted_or_moved(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         job = {"name": "a", "namespace": "red", "schedule": "@daily"}
         job["webhook"] = {"url": "http://127.0.0.1:9/"}
         created = await client.post("/api/v1/jobs", json=job, headers=bearer(ADMIN))
@@ -158,7 +158,7 @@ async def test_a_team_keeps_its_incident_when_its_jobs_are_deleted_or_moved(tmp_
             "job_deleted": AffectedJob(fire_us=1, joined_us=1, recovered_us=2),
         }
         shared = incident(jobs=tuple(affected), jobs_total=3, affected=affected, namespace="red")
-        door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(shared,)))
+        api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=(shared,)))
         red, blue = [await issue_key(client, team, ["operator"], team) for team in ("red", "blue")]
         assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
         for key, roles, team, message in (
@@ -174,12 +174,12 @@ async def test_a_team_keeps_its_incident_when_its_jobs_are_deleted_or_moved(tmp_
         assert "blue" not in acknowledged.text
 
 
-async def test_an_open_incident_can_be_snoozed_and_woken(door, client):
-    record = RecordIncidents(epoch=door.store.view.epoch, incidents=(incident(),))
-    door.store.apply(record)
+async def test_an_open_incident_can_be_snoozed_and_woken(api_node, client):
+    record = RecordIncidents(epoch=api_node.store.view.epoch, incidents=(incident(),))
+    api_node.store.apply(record)
     path = "/api/v1/incidents/inc_1"
     until = (await client.post(f"{path}/snooze?duration=2h")).json()["data"]["snoozed_until"]
-    door.store.apply(record)  # the leader has not seen the snooze yet
+    api_node.store.apply(record)  # the leader has not seen the snooze yet
     assert until
     assert (await client.get(path)).json()["data"]["snoozed_until"] == until
     assert not (await client.post(f"{path}/snooze?duration=0s")).json()["data"]["snoozed_until"]
@@ -192,7 +192,7 @@ async def test_an_open_incident_can_be_snoozed_and_woken(door, client):
 async def test_an_unsaved_channel_needs_the_permissions_to_save_and_to_test(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         sent: list[str] = []
         backend = "app.features.notifications.unsaved_channel.backend_for"
         monkeypatch.setattr(backend, lambda _: lambda address, _: sent.append(address))

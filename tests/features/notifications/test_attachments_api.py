@@ -4,7 +4,7 @@ import pytest
 
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 RULE = {"name": "plots", "on": ["succeeded"], "attach": ["*.png"], "channels": ["ops"]}
 MAIL = "smtp://127.0.0.1:9?to=ann@example.com"
@@ -29,7 +29,7 @@ async def test_a_rule_cannot_attach_files_where_they_would_not_arrive(
 
 
 async def test_a_rule_attaches_only_the_files_of_runs_that_its_author_may_read(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         client.headers.update(bearer(ADMIN))
         channel = {"name": "ops", "namespace": "shop", "address": MAIL}
         assert (await client.post("/api/v1/channels", json=channel)).is_success

@@ -27,13 +27,13 @@ async def test_the_first_failure_of_a_chain_comes_first(tmp_path, waits, jobs, t
             )
         pipeline.failing = {"extract/11"}
         pipeline.run_until("11 02:31")
-        door, view, now = pipeline.door, pipeline.view, at("11 02:31")
+        api_node, view, now = pipeline.api_node, pipeline.view, at("11 02:31")
         spec = RuleSpec(jobs=(jobs,), done_by="02:30")
         rule = Rule("rule/default/morning", "default", spec)
-        alerts = [*deadline_alerts(view, door.history, rule, now)]
+        alerts = [*deadline_alerts(view, api_node.history, rule, now)]
         opened = plan(view, [rule], alerts, now)
         (incident,) = plan(view, [rule], alerts, now + GROUP_WAIT_US, incidents=opened)
-        note = await render(door, incident, jobs=incident.messages[0].jobs)
+        note = await render(api_node, incident, jobs=incident.messages[0].jobs)
     assert note.title == f"{title} by 02:30"
     assert note.text.splitlines()[0] == "extract failed: HTTP 500"
     assert "Other errors" not in note.text

@@ -19,13 +19,13 @@ UNTIL = "until Fri 2027-03-12 10:00 Europe/Berlin; missed: 2 fire times"
 )
 async def test_the_cause_has_the_downtime(tmp_path, has_earlier_log, restarts, expected):
     async with open_pipeline(tmp_path) as pipeline:
-        store, collector = pipeline.door.store, AlertCollector(pipeline.view)
+        store, collector = pipeline.api_node.store, AlertCollector(pipeline.view)
         if has_earlier_log:
             store.subscribe(collector.on_committed)
         await pipeline.add("a", "0 2 * * *", timezone="Europe/Berlin", missed_run_policy="ignore")
         if not has_earlier_log:  # as after a start from a snapshot
             store.subscribe(collector.on_committed)
-        pipeline.door.clock.pass_(at("12 09:00") - pipeline.door.clock.wall)
+        pipeline.api_node.clock.pass_(at("12 09:00") - pipeline.api_node.clock.wall)
         if restarts:
             store.apply(Barrier())
             store.apply(ClaimLeadership(node="n1", nonce="again"))

@@ -8,7 +8,7 @@ from app.features.notifications.excerpts import output_tail, recorded_output, sh
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions, TriggerJob
 from engine.state.messages.jobs import CreateJobs
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 from tests.kit.jobs import new_job
 
 
@@ -27,13 +27,15 @@ async def test_a_truncated_response_is_shown_from_its_beginning(tmp_path, lines,
         response=body[:4096],
         trace=json.dumps([["response", 1, {"status": 500, "http": "1.1", "bytes": len(body)}]]),
     )
-    async with open_door(tmp_path) as (door, _):
-        door.store.apply(CreateJobs(jobs=(new_job("a"),)))
-        door.store.apply(TriggerJob(job_id="job_a", execution_id="exe_1"))
-        door.begin("exe_1")
-        door.store.apply(RecordExecutions(results=(result,)))
-        assert door.history.wait_for(door.store.index, 60)
-        excerpt = output_tail(recorded_output(door.services.queries.attempts("exe_1"))).split("\n")
+    async with open_api_node(tmp_path) as (api_node, _):
+        api_node.store.apply(CreateJobs(jobs=(new_job("a"),)))
+        api_node.store.apply(TriggerJob(job_id="job_a", execution_id="exe_1"))
+        api_node.begin("exe_1")
+        api_node.store.apply(RecordExecutions(results=(result,)))
+        assert api_node.history.wait_for(api_node.store.index, 60)
+        excerpt = output_tail(recorded_output(api_node.services.queries.attempts("exe_1"))).split(
+            "\n"
+        )
     assert (excerpt[0], excerpt[-1]) == (first, last)
 
 

@@ -16,7 +16,7 @@ from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from tests.features.notifications.test_channels import NOTE
 from tests.features.notifications.test_planning import NotifierScenario
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 from tests.kit.incidents import incident
 from tests.kit.jobs import SECOND
 from tests.kit.receiver import receiver
@@ -84,13 +84,13 @@ def test_a_redirect_loop_is_a_permanent_error():
     assert len(received) == REDIRECTS_MAX + 1
 
 
-async def test_a_redirect_cannot_leave_the_allowed_hosts(door, client):
+async def test_a_redirect_cannot_leave_the_allowed_hosts(api_node, client):
     with receiver() as (other, elsewhere), receiver(redirect(307, f"http://{other}/")) as (host, _):
         await client.post("/api/v1/namespaces", json={"name": "alpha", "allowed_hosts": [host]})
         channel = {"namespace": "alpha", "name": "ops", "address": f"http://{host}/"}
         await client.post("/api/v1/channels", json=channel)
         with pytest.raises(Undelivered, match=other) as caught:
-            door.sender.test("channel/alpha/ops", "ann", 1)
+            api_node.sender.test("channel/alpha/ops", "ann", 1)
     assert caught.value.is_final
     assert elsewhere == []
 
@@ -104,8 +104,8 @@ async def test_retry_after_delays_all_messages_of_the_channel(tmp_path):
         message = record.message("channel/default/ops", NotificationReason.OPENED, 0)
         return attempt_delivery(sender.send, clock, record, message)
 
-    async with open_door(tmp_path) as (door, client):
-        sender = door.sender
+    async with open_api_node(tmp_path) as (api_node, client):
+        sender = api_node.sender
         sender._clock = clock
         with receiver((429, {"Retry-After": "60"}, b""), 410) as (host, received):
             channel = {"name": "ops", "address": f"slack+http://{host}/hook"}

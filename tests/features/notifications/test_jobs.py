@@ -10,8 +10,8 @@ from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from tests.kit.api_node import scratch_api_node
 from tests.kit.cluster import wait_for
-from tests.kit.door import scratch_door
 from tests.kit.jobs import known, spec
 from tests.kit.mailbox import mailbox
 
@@ -31,14 +31,14 @@ def request(name: str, **options: Any) -> Request:
 
 
 async def test_a_notification_job_sends_to_its_channel_or_fails_without_one(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path) as (door, client):
+    async with scratch_api_node(tmp_path) as (api_node, client):
         results: list[AttemptResult] = []
         worker = Worker(
             limits=WorkerLimits(),
             clock=SystemClock(),
             may_send=lambda: True,
             on_results=results.extend,
-            own={"notification": notification_protocol(door.sender)},
+            own={"notification": notification_protocol(api_node.sender)},
         )
         with mailbox() as box:
             address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"

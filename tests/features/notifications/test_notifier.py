@@ -22,7 +22,7 @@ from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from engine.state.messages.incidents import RecordIncidents
 from tests.features.notifications.test_planning import NotifierScenario
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 from tests.kit.jobs import SECOND
 
 
@@ -50,14 +50,14 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
             raise errors.pop()
         return LEVEL
 
-    async with open_door(tmp_path) as (door, client):
+    async with open_api_node(tmp_path) as (api_node, client):
         await client.post("/api/v1/channels", json={"name": "ops", "address": "http://127.0.0.1/"})
-        store = door.store
+        store = api_node.store
         store.apply(ClaimLeadership(node="chronos-1", nonce="notifier"))
         notifier = Notifier(
             "chronos-1",
             store,
-            door.services.clock,
+            api_node.services.clock,
             epoch=lambda: store.view.epoch,
             level=level,
             alarms=lambda: [Alarm(AlarmCode.DISK_SLOW, "the disk is slow")],
@@ -82,9 +82,9 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
 async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monkeypatch):
     monkeypatch.setattr(module, "POLL_INTERVAL_S", 0.01)
     monkeypatch.setattr(planning, "GROUP_WAIT_US", 0)
-    async with open_door(tmp_path) as (door, client):
+    async with open_api_node(tmp_path) as (api_node, client):
         await client.post("/api/v1/channels", json={"name": "ops", "address": "http://127.0.0.1/"})
-        store, clock = door.store, door.services.clock
+        store, clock = api_node.store, api_node.services.clock
         store.apply(ClaimLeadership(node="chronos-1", nonce="before"))
         for name, is_enabled in (("tried-by-hand", False), ("backup", True)):
             job = {"name": name, "schedule": "@daily", "enabled": is_enabled}
@@ -114,9 +114,9 @@ async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monke
             level=lambda: LEVEL,
             alarms=list,
             send=lambda incident, _message: sent.append(incident),
-            past_failures=partial(recent_failures, door.history),
+            past_failures=partial(recent_failures, api_node.history),
         )
-        door.replica.subscribe(notifier.on_committed)
+        api_node.replica.subscribe(notifier.on_committed)
         store.apply(ClaimLeadership(node="chronos-1", nonce="after"))
         task = spawn("notifier", notifier.run)
         async with asyncio.timeout(60):

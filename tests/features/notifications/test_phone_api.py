@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from app.config.load import load_config
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 
 async def test_the_page_is_public_but_incidents_require_a_key(
@@ -14,7 +14,7 @@ async def test_the_page_is_public_but_incidents_require_a_key(
 ) -> None:
     keys = [{"name": "ops", "key": "k" * 16}]
     settings = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
-    async with scratch_door(tmp_path, load_config(None, settings)) as (_, client):
+    async with scratch_api_node(tmp_path, load_config(None, settings)) as (_, client):
         page = await client.get("/phone")
         assert page.status_code == 200
         assert "default-src 'none'" in page.headers["content-security-policy"]

@@ -5,14 +5,14 @@ from __future__ import annotations
 from pathlib import Path
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 URL = "https://example.com/run"
 RECIPIENTS = "/api/v1/rules/-/recipients?job=red/pay"
 
 
 async def test_channels_that_the_caller_may_not_read_are_only_counted(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         client.headers.update(bearer(ADMIN))
         job = {"name": "pay", "namespace": "red", "schedule": "@daily", "webhook": {"url": URL}}
         await client.post("/api/v1/jobs", json=job)

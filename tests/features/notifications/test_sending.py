@@ -16,7 +16,7 @@ from tests.kit.cluster import wait_for
 from tests.kit.incidents import incident
 
 
-async def test_a_channel_address_echoed_in_an_error_is_redacted(door, client) -> None:
+async def test_a_channel_address_echoed_in_an_error_is_redacted(api_node, client) -> None:
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             self.send_response(404)
@@ -32,7 +32,7 @@ async def test_a_channel_address_echoed_in_an_error_is_redacted(door, client) ->
     await client.post("/api/v1/channels", json={"name": "ops", "address": address})
     record = incident()
     with pytest.raises(Undelivered) as refused:
-        door.sender.send(
+        api_node.sender.send(
             record, record.message("channel/default/ops", NotificationReason.OPENED, 0)
         )
     server.server_close()

@@ -15,8 +15,8 @@ from app.client.api import ApiClient
 from app.config.load import load_config
 from app.features.overview import events_api
 from engine.model.runs.execution import AttemptOutcome
+from tests.kit.api_node import ApiNode
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door
 from tests.kit.served import ServedNode
 
 JOB = {
@@ -45,18 +45,20 @@ async def recent(client: httpx.AsyncClient, **params: Any) -> Any:
     return response.json()["data"]
 
 
-async def a_failed_run(door: Door, client: httpx.AsyncClient) -> str:
+async def a_failed_run(api_node: ApiNode, client: httpx.AsyncClient) -> str:
     await client.post("/api/v1/jobs", json=JOB)
     response = await client.post("/api/v1/jobs/default/nightly/trigger")
     identity = str(response.json()["data"]["id"])
-    door.begin(identity)
-    door.finish(identity, AttemptOutcome.FAILED)
-    wait_for(lambda: door.live.newest.entry == door.store.index)
+    api_node.begin(identity)
+    api_node.finish(identity, AttemptOutcome.FAILED)
+    wait_for(lambda: api_node.live.newest.entry == api_node.store.index)
     return identity
 
 
-async def test_recent_events_are_listed_newest_first(door: Door, client: httpx.AsyncClient) -> None:
-    identity = await a_failed_run(door, client)
+async def test_recent_events_are_listed_newest_first(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
+    identity = await a_failed_run(api_node, client)
     data = await recent(client)
     kinds = [event["kind"] for event in data["events"]]
     assert kinds == ["ended", "started", "queued", "job_created", "leader"]
@@ -69,9 +71,9 @@ async def test_recent_events_are_listed_newest_first(door: Door, client: httpx.A
 
 
 async def test_events_are_filtered_by_position_kind_namespace_and_text(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await a_failed_run(door, client)
+    await a_failed_run(api_node, client)
     everything = (await recent(client))["events"]
     newer = await recent(client, after=everything[2]["id"])
     assert newer["events"] == everything[:2]
@@ -101,7 +103,7 @@ async def test_an_invalid_filter_is_rejected(
 def test_a_stream_delivers_events_and_resumes_from_an_id(served: ServedNode) -> None:
     client = ApiClient(served.url)
     create(served, "first")
-    wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
+    wait_for(lambda: served.api_node.live.newest.entry == served.api_node.store.index)
     newest = client.events.recent()["newest"]
     following = client.follow_events(after=newest)
     create(served, "second")
@@ -113,7 +115,7 @@ def test_a_stream_delivers_events_and_resumes_from_an_id(served: ServedNode) -> 
     assert next(resumed)["job_name"] == "third"
     resumed.close()
     client.close()
-    wait_for(lambda: served.door.live.followers == 0, what="nobody follows any more")
+    wait_for(lambda: served.api_node.live.followers == 0, what="nobody follows any more")
 
 
 @pytest.mark.slow
@@ -121,7 +123,7 @@ def test_resuming_from_an_expired_position_reports_a_gap(served: ServedNode) -> 
     jobs = [JOB | {"name": f"job-{number}"} for number in range(2_100)]
     response = httpx.post(f"{served.url}/api/v1/jobs/batch", json={"jobs": jobs}, timeout=60)
     assert response.status_code == 201
-    wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
+    wait_for(lambda: served.api_node.live.newest.entry == served.api_node.store.index)
     client = ApiClient(served.url)
     following = client.follow_events(after="1-0", q="job-2099")
     assert next(following)["kind"] == "gap"
@@ -139,7 +141,7 @@ def test_an_idle_stream_sends_heartbeats_with_its_position(
         create(served, "unheard")
         lines = response.iter_lines()
         assert next(line for line in lines if line.startswith(":"))
-        wait_for(lambda: next(lines) == f"id: {served.door.live.newest}")
+        wait_for(lambda: next(lines) == f"id: {served.api_node.live.newest}")
 
 
 @pytest.fixture
@@ -164,12 +166,12 @@ def test_a_stalled_reader_is_disconnected(
         stalled.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         stalled.connect((host, int(port)))
         stalled.sendall(b"GET /api/v1/events HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
-        wait_for(lambda: served.door.live.followers == 1)
+        wait_for(lambda: served.api_node.live.followers == 1)
         jobs = [JOB | {"name": f"job-{number}"} for number in range(1_900)]
         for round_ in range(8):
             batch = [job | {"name": f"{job['name']}-{round_}"} for job in jobs]
             httpx.post(f"{served.url}/api/v1/jobs/batch", json={"jobs": batch}, timeout=60)
-        wait_for(lambda: served.door.live.followers == 0, what="the reader is let go")
+        wait_for(lambda: served.api_node.live.followers == 0, what="the reader is let go")
 
 
 async def test_the_number_of_streams_is_limited(client: httpx.AsyncClient, set_limit) -> None:
@@ -188,7 +190,7 @@ def test_the_number_of_streams_is_limited_per_caller(tmp_path: Path, set_limit) 
     url, (bob, eve) = f"{served.url}/api/v1/events", ({"X-API-Key": key["key"]} for key in keys)
     try:
         with httpx.stream("GET", url, headers=bob):
-            wait_for(lambda: served.door.live.followers == 1)
+            wait_for(lambda: served.api_node.live.followers == 1)
             refused = httpx.get(url, headers=bob)
             assert refused.status_code == 429
             assert "one caller" in refused.json()["error"]["message"]

@@ -82,7 +82,7 @@ def test_figures_open_their_runs_and_the_query_that_computes_them(node: PageNode
         } == ids
 
     press(app, "Open in SQL")
-    assert node.door.history.wait_for_export(node.door.store.index, 120)
+    assert node.api_node.history.wait_for_export(node.api_node.store.index, 120)
     result = node.client.request(
         "POST", "/api/v1/sql", document={"sql": node.pages.went[-1][1]["sql"]}
     )
@@ -91,7 +91,7 @@ def test_figures_open_their_runs_and_the_query_that_computes_them(node: PageNode
 
 def failed_run(node: PageNode, job: Any, response: str) -> str:
     run = node.start_run(job)
-    node.door.finish(run, AttemptOutcome.FAILED, response, error="HTTP 500")
+    node.api_node.finish(run, AttemptOutcome.FAILED, response, error="HTTP 500")
     node.wait_for_history()
     return run
 
@@ -102,8 +102,8 @@ def test_failing_job_needs_attention_until_it_succeeds(
     job = node.create_job("backup", enabled=True)
     node.finished_run(job, response="an earlier error")
     run = failed_run(node, job, "![x](y) is full")
-    now_us = node.door.clock.now_us
-    monkeypatch.setattr(type(node.door.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
+    now_us = node.api_node.clock.now_us
+    monkeypatch.setattr(type(node.api_node.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
     assert inbox(node)[0].startswith("backup failed ![x](y) is full")
     assert targets(node) == [("execution", {"id": run})]
     assert panel_texts(overview(node), "answer") == ["Your job is failing. 1 thing needs you."]
@@ -117,13 +117,13 @@ def test_failing_job_needs_attention_until_it_succeeds(
 def test_a_job_is_failing_since_its_first_failure_after_a_success(
     node: PageNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    job, now_us = node.create_job("backup", enabled=True), node.door.clock.now_us
+    job, now_us = node.create_job("backup", enabled=True), node.api_node.clock.now_us
     node.finished_run(job)
     node.finished_run(job, AttemptOutcome.SUCCESS)
     ends = []
     for days in (1, 60, 65):
         later_us = now_us() + days * DAY_US
-        monkeypatch.setattr(type(node.door.clock), "now_us", lambda _, us=later_us: us)
+        monkeypatch.setattr(type(node.api_node.clock), "now_us", lambda _, us=later_us: us)
         ends.append(node.client.executions.read(node.finished_run(job))["completed_at"])
         (cause,) = node.client.overview()["causes"]
         assert (cause["failing_since"], cause["since"]) == (ends[0], ends[-1])
@@ -133,16 +133,18 @@ def test_a_job_is_failing_since_its_first_failure_after_a_success(
 def test_an_incident_is_one_row_with_its_actions_and_the_edit_before_it(node: PageNode) -> None:
     jobs = [node.create_job(name, enabled=True) for name in ("ann", "bert", "other")]
     node.client.request("PATCH", f"/api/v1/jobs/{jobs[0]['id']}", document={"timeout": "1s"})
-    first_us = node.door.clock.now_us()
+    first_us = node.api_node.clock.now_us()
     runs = [failed_run(node, job, "timed out") for job in jobs]
     shared = incident(
         jobs=(jobs[0]["id"], jobs[1]["id"]),
         jobs_total=2,
         first_us=first_us,
-        opened_us=node.door.clock.now_us() + 10_000_000,
+        opened_us=node.api_node.clock.now_us() + 10_000_000,
         previous_us=first_us - DAY_US,
     )
-    node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(shared,)))
+    node.api_node.store.apply(
+        RecordIncidents(epoch=node.api_node.store.view.epoch, incidents=(shared,))
+    )
     first, second = sorted(inbox(node), key=lambda row: row.startswith("other failed"))
     assert "this has happened before · began after" in first
     assert "edited job ann (timeout)" in first
@@ -155,13 +157,13 @@ def test_an_incident_is_one_row_with_its_actions_and_the_edit_before_it(node: Pa
     press(press_in_panel(overview(node), "Snooze"), "Snooze 1 incident")
     assert ["snoozed" in row for row in inbox(node)] == [False, True]
     press(press_in_panel(overview(node), "Repair"), "Start repair")
-    (repair,) = node.door.store.view.repairs()
+    (repair,) = node.api_node.store.view.repairs()
     assert {*repair.items} == {*runs[:2]}
 
 
 def test_a_rejected_approval_is_no_failure(node: PageNode) -> None:
     flow = node.client.workflows.create({"name": "release", "nodes": {"ask": {"type": "approval"}}})
-    leader = FakeLeader(node.door)
+    leader = FakeLeader(node.api_node)
     run = node.client.jobs.trigger(flow["id"])["id"]
     leader.finish()
     node.client.workflows.reject_step(flow["id"], run, "ask")
@@ -169,7 +171,7 @@ def test_a_rejected_approval_is_no_failure(node: PageNode) -> None:
     node.wait_for_history()
     overview = node.client.overview()
     assert (overview["counts"]["failed"], overview["attention"]) == (1, [])
-    assert node.door.queries.tallies(0) == {}
+    assert node.api_node.queries.tallies(0) == {}
 
 
 def zero_rows(job_id: str, since_us: int):
@@ -181,11 +183,11 @@ def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
     job = node.create_job("disabled")
     run = node.finished_run(job)
     node.set_status(**alarm_fields([Alarm("backup_failing", "the backup is failing: no space")]))
-    empty = zero_rows(node.create_job("load")["id"], node.door.clock.now_us())
-    node.door.store.apply(RecordFindings(findings=(empty,)))
+    empty = zero_rows(node.create_job("load")["id"], node.api_node.clock.now_us())
+    node.api_node.store.apply(RecordFindings(findings=(empty,)))
     steps = {"ask": {"type": "approval", "config": {"message": "Publish?"}}}
     flow = node.client.workflows.create({"name": "release", "nodes": steps})
-    leader = FakeLeader(node.door)
+    leader = FakeLeader(node.api_node)
     waiting = node.client.jobs.trigger(flow["id"])["id"]
     leader.finish()
     assert targets(node) == [
@@ -202,24 +204,28 @@ def test_an_alarm_and_its_incident_are_one_row(node: PageNode) -> None:
     full, other = (Alarm("disk_almost_full", f"{name} is full", name) for name in ("n1", "n2"))
     node.set_status(**alarm_fields([full, other]))
     recorded = incident(kind=AlertKind.ALARM, key=full.key, title="n1 is almost full")
-    node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(recorded,)))
+    node.api_node.store.apply(
+        RecordIncidents(epoch=node.api_node.store.view.epoch, incidents=(recorded,))
+    )
     assert [row[:7] for row in inbox(node)] == ["n2 is f", "n1 is a"]
 
 
 def test_an_anomaly_has_no_row_beside_an_incident_or_after_a_week(node) -> None:
     failing, other = (node.create_job(name)["id"] for name in ("backup", "load"))
-    now_us = node.door.clock.now_us()
+    now_us = node.api_node.clock.now_us()
     failure = incident(jobs=(failing,), first_us=now_us)
     old = replace(zero_rows(other, now_us - 8 * DAY_US), id="fin_2")
-    node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(failure,)))
-    node.door.store.apply(RecordFindings(findings=(zero_rows(failing, now_us), old)))
+    node.api_node.store.apply(
+        RecordIncidents(epoch=node.api_node.store.view.epoch, incidents=(failure,))
+    )
+    node.api_node.store.apply(RecordFindings(findings=(zero_rows(failing, now_us), old)))
     assert targets(node) == [("notifications", {"incident": "inc_1"})]
     assert ("All anomalies", "anomalies", {}) in panel_links(overview(node))
 
 
 def test_a_recovered_job_has_a_row_until_its_work_is_repaired(node: PageNode) -> None:
     job = node.create_job("nightly", enabled=True)
-    day = to_datetime(node.door.store.now_us() - 3 * DAY_US).date()
+    day = to_datetime(node.api_node.store.now_us() - 3 * DAY_US).date()
     run_date(node, job, day, AttemptOutcome.FAILED)
     node.finished_run(job, AttemptOutcome.SUCCESS)
     assert inbox(node)[0].startswith("nightly has recovered, and 1 run is still missing")

@@ -55,7 +55,7 @@ def past_runs(module_node: ServedNode) -> None:
         ]
         imported = pages.client.import_history({"label": "old", "executions": runs})
     assert imported["imported"] == len(RUNS)
-    assert module_node.door.history.wait_for(module_node.door.store.index, 120)
+    assert module_node.api_node.history.wait_for(module_node.api_node.store.index, 120)
 
 
 def create(pages: Pages, ref: str, **fields: Any) -> str:

@@ -15,7 +15,7 @@ from engine.scheduler.backfills import plan_backfills
 from engine.state.messages import Accepted
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import Fire, Skip, StartExecutions
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 HOUR = 3_600_000_000
 JOB = {
@@ -42,8 +42,8 @@ async def why(client: httpx.AsyncClient, when: int | str, ref: str = "default/ho
     return response.json()["data"]
 
 
-def decide(door: Door, job_id: str, **command: Any) -> list[str]:
-    result = door.store.apply(StartExecutions(epoch=door.store.view.epoch, **command))
+def decide(api_node: ApiNode, job_id: str, **command: Any) -> list[str]:
+    result = api_node.store.apply(StartExecutions(epoch=api_node.store.view.epoch, **command))
     assert isinstance(result, Accepted)
     return list(result.value)
 
@@ -96,18 +96,20 @@ async def test_an_invalid_pause_is_rejected(
 
 
 async def test_why_explains_the_outcome_of_each_fire_time(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = await created(client)
-    first = door.store.view.next_us(job["id"])
+    first = api_node.store.view.next_us(job["id"])
     assert first is not None
     fires = [first + HOUR * number for number in range(8)]
-    begun = decide(door, job["id"], fires=tuple(Fire(job["id"], 1, a, a + HOUR) for a in fires[:2]))
-    door.finish(begun[0])
-    door.finish(begun[1], AttemptOutcome.FAILED)
+    begun = decide(
+        api_node, job["id"], fires=tuple(Fire(job["id"], 1, a, a + HOUR) for a in fires[:2])
+    )
+    api_node.finish(begun[0])
+    api_node.finish(begun[1], AttemptOutcome.FAILED)
     skip = Skip(job["id"], 1, fires[2], fires[4], 3, fires[5], "missed: 3 fire times")
-    decide(door, job["id"], skips=(skip,))
-    assert door.history.wait_for(door.store.index, 60)
+    decide(api_node, job["id"], skips=(skip,))
+    assert api_node.history.wait_for(api_node.store.index, 60)
     good, bad, missed = [await why(client, fires[number]) for number in (0, 1, 3)]
     assert (good["verdict"], good["execution_id"]) == ("ran", begun[0])
     assert "1 attempt on chronos-1: success" in good["words"]
@@ -121,28 +123,28 @@ async def test_why_explains_the_outcome_of_each_fire_time(
 
 
 async def test_why_explains_a_fire_time_queued_behind_an_earlier_run(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = await created(client, concurrency="forbid", missed_run_policy="execute_all")
-    first = door.store.view.next_us(job["id"])
+    first = api_node.store.view.next_us(job["id"])
     assert first is not None
-    monkeypatch.setattr(door.clock, "now_us", lambda: first + 3 * HOUR)
-    decide(door, job["id"], in_line=(Fire(job["id"], 1, first, first + HOUR),))
-    assert door.history.wait_for(door.store.index, 60)
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: first + 3 * HOUR)
+    decide(api_node, job["id"], in_line=(Fire(job["id"], 1, first, first + HOUR),))
+    assert api_node.history.wait_for(api_node.store.index, 60)
     waits = await why(client, first + 2 * HOUR)
     assert waits["verdict"] == "undecided"
     assert waits["words"].startswith("Queued: missed runs")
 
 
 async def test_why_explains_paused_disabled_and_not_yet_created_jobs(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = await created(client)
-    first = door.store.view.next_us(job["id"])
+    first = api_node.store.view.next_us(job["id"])
     assert first is not None
     body = {"scope": "namespace:default", "note": "moving house"}
     await client.post("/api/v1/pauses", json=body)
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     paused = await why(client, first)
     assert paused["verdict"] == "paused"
     assert "paused by anonymous (namespace:default): moving house" in paused["words"]
@@ -150,7 +152,7 @@ async def test_why_explains_paused_disabled_and_not_yet_created_jobs(
     assert before["verdict"] == "not_created"
     assert "created at" in before["words"]
     await client.post("/api/v1/jobs/default/hourly/disable")
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     off = await why(client, first)
     assert off["verdict"] == "disabled"
     assert off["words"].startswith("Will not run: ")
@@ -167,36 +169,36 @@ async def test_why_names_the_start_or_end_date_that_excludes_a_time(client) -> N
 
 
 async def test_why_defaults_to_the_latest_fire_time(
-    door: Door,
+    api_node: ApiNode,
     client: httpx.AsyncClient,
 ) -> None:
     await created(client)
     data = (await client.get("/api/v1/jobs/default/hourly/why")).json()["data"]
-    now = to_datetime(door.clock.now_us()).replace(minute=0, second=0, microsecond=0)
+    now = to_datetime(api_node.clock.now_us()).replace(minute=0, second=0, microsecond=0)
     assert data["at"] == now.isoformat().replace("+00:00", "Z")
     assert data["verdict"] == "not_created"
     assert (await client.get("/api/v1/jobs/default/hourly/why?at=noon")).status_code == 400
 
 
 async def test_a_fire_time_undecided_before_an_edit_is_superseded(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await created(client, schedule="* * * * * *")
-    start = door.clock.now_us()
-    monkeypatch.setattr(door.clock, "now_us", lambda: start + 10_000_000)
+    start = api_node.clock.now_us()
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: start + 10_000_000)
     edited = JOB | {"schedule": "0 0 1 1 *"}
     await client.put("/api/v1/jobs/default/hourly", json=edited)
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     explanation = await why(client, start // 1_000_000 * 1_000_000 + 5_000_000)
     assert explanation["verdict"] == "superseded"
     assert "version 2 by anonymous came before it was decided" in explanation["words"]
 
 
 async def test_new_features_are_rejected_until_all_nodes_are_upgraded(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     old = RegisterNode(node="n2", raft_address="n2:7000", http_address="", version="0.0.9")
-    door.store.apply(old)
+    api_node.store.apply(old)
     response = await client.post("/api/v1/pauses", json={"scope": "all"})
     assert response.status_code == 409
     assert response.json()["error"]["message"] == "pauses: n2 must be upgraded first"
@@ -204,33 +206,33 @@ async def test_new_features_are_rejected_until_all_nodes_are_upgraded(
     assert response.status_code == 409
     assert "the field dst of a job" in response.json()["error"]["message"]
     assert (await client.post("/api/v1/jobs", json=JOB)).status_code == 201
-    door.store.apply(replace(old, level=LEVEL))
+    api_node.store.apply(replace(old, level=LEVEL))
     assert (await client.post("/api/v1/pauses", json={"scope": "all"})).status_code == 201
 
 
 async def test_why_explains_skipped_ranges_and_backfilled_fire_times(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = await created(client)
-    first = door.store.view.next_us(job["id"])
+    first = api_node.store.view.next_us(job["id"])
     assert first is not None
     skip = Skip(job["id"], 1, first, first + 2 * HOUR, 3, first + 3 * HOUR, "missed: 3 fire times")
-    decide(door, job["id"], skips=(skip,))
-    assert door.history.wait_for(door.store.index, 60)
-    monkeypatch.setattr(door.clock, "now_us", lambda: first + 3 * HOUR - 1)
+    decide(api_node, job["id"], skips=(skip,))
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    monkeypatch.setattr(api_node.clock, "now_us", lambda: first + 3 * HOUR - 1)
     assert (await why(client, first + HOUR + 1))["verdict"] == "no_fire_time"
     body = {"from": rfc3339(first + HOUR), "until": rfc3339(first + 2 * HOUR)}
     response = await client.post("/api/v1/jobs/default/hourly/backfill", json=body)
     assert response.status_code == 202, response.text
     commands, _ = plan_backfills(
-        door.store.view, epoch=door.store.view.epoch, now=door.clock.now_us()
+        api_node.store.view, epoch=api_node.store.view.epoch, now=api_node.clock.now_us()
     )
     for command in commands:
-        door.store.apply(command)
-    [execution] = door.store.view.open_executions()
-    door.begin(execution.id)
-    door.finish(execution.id)
-    assert door.history.wait_for(door.store.index, 60)
+        api_node.store.apply(command)
+    [execution] = api_node.store.view.open_executions()
+    api_node.begin(execution.id)
+    api_node.finish(execution.id)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     filled = await why(client, first + HOUR)
     assert filled["verdict"] == "skipped"
     assert filled["words"].endswith("; a backfill ran it later: success")

@@ -15,7 +15,7 @@ from app.features.plugins.compiler import compile_into
 from app.features.plugins.usage import CONSECUTIVE_ERRORS_MAX
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.modules import constant_plugin, module, plugin
 from tests.kit.sizes import sampled
 from tests.kit.steps import SENDERS, create_nightly, start_nightly
@@ -33,20 +33,20 @@ JOB = {
 
 
 @pytest.fixture
-def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
+def made(pair: tuple[ApiNode, httpx.AsyncClient]) -> Any:
     """Factory that installs a plugin with a fixed response and returns its name."""
-    door, client = pair
+    api_node, client = pair
 
     async def make(answer: Any, hook: str = "validate", **fields: Any) -> str:
         if isinstance(answer, bytes):
             data = answer
         else:
             data = constant_plugin(answer if isinstance(answer, str) else json.dumps(answer), hook)
-        door.plugins.files.store(data)
-        compile_into(door.plugins.files, data)  # the compiler process takes a second to start
+        api_node.plugins.files.store(data)
+        compile_into(api_node.plugins.files, data)  # the compiler process takes a second to start
         sent = await client.post(f"{PATH}/-/modules", content=data)
         assert sent.status_code == 200, sent.text
-        name = f"p{door.store.index}"
+        name = f"p{api_node.store.index}"
         document = {"name": name, "module": sent.json()["data"]["module"], **fields}
         created = await client.post(PATH, json=document)
         assert created.status_code == 201, created.text
@@ -55,27 +55,27 @@ def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
     return make
 
 
-async def begin_attempt(door: Door, client: httpx.AsyncClient) -> Request:
+async def begin_attempt(api_node: ApiNode, client: httpx.AsyncClient) -> Request:
     """Create and trigger a job, and return the request of its first attempt."""
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     run = (await client.post(f"/api/v1/jobs/{job['id']}/trigger")).json()["data"]
-    door.begin(run["id"])
-    execution, stored = door.store.view.execution(run["id"]), door.store.view.job(job["id"])
+    api_node.begin(run["id"])
+    execution, stored = api_node.store.view.execution(run["id"]), api_node.store.view.job(job["id"])
     assert execution is not None
     assert stored is not None
     return Request(execution=execution, job=stored)
 
 
-def run_request_hooks(door: Door, request: Request) -> Request | Unsendable:
+def run_request_hooks(api_node: ApiNode, request: Request) -> Request | Unsendable:
     results: list[Request | Unsendable] = []
     done = threading.Event()
-    assert door.plugins.prepares(request)
-    door.plugins.prepare(request, lambda ready: (results.append(ready), done.set()))
+    assert api_node.plugins.prepares(request)
+    api_node.plugins.prepare(request, lambda ready: (results.append(ready), done.set()))
     assert done.wait(60)
     return results[0]
 
 
-def run_response_hook(door: Door, request: Request, status: int, body: str) -> AttemptResult:
+def run_response_hook(api_node: ApiNode, request: Request, status: int, body: str) -> AttemptResult:
     result = AttemptResult(
         execution_id=request.execution.id,
         attempt=1,
@@ -87,13 +87,13 @@ def run_response_hook(door: Door, request: Request, status: int, body: str) -> A
     )
     results: list[AttemptResult] = []
     done = threading.Event()
-    door.plugins.judge(request, result, lambda updated: (results.append(updated), done.set()))
+    api_node.plugins.judge(request, result, lambda updated: (results.append(updated), done.set()))
     assert done.wait(60)
     return results[0]
 
 
 async def test_a_validate_hook_can_reject_a_job(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
     _, client = pair
     wrong = {"field": "timeout", "reason": "is longer than we allow", "hint": "1m"}
@@ -111,7 +111,7 @@ async def test_a_validate_hook_can_reject_a_job(
 
 @pytest.mark.slow
 async def test_a_plugin_error_is_handled_according_to_on_error(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
     _, client = pair
     name = await made(plugin("unreachable"))
@@ -127,13 +127,13 @@ async def test_a_plugin_error_is_handled_according_to_on_error(
 
 
 async def test_a_request_hook_changes_headers_and_body(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     headers = {"x-a": None, "X-C": "3"}
     await made({"request": {"headers": headers, "body": "new"}, "count": {"n": 2}}, "request")
-    request = await begin_attempt(door, client)
-    ready = run_request_hooks(door, request)
+    request = await begin_attempt(api_node, client)
+    ready = run_request_hooks(api_node, request)
     assert isinstance(ready, Request)
     webhook = ready.job.spec.webhook
     assert (webhook.headers, webhook.body) == ({"X-B": "2", "X-C": "3"}, "new")
@@ -144,10 +144,10 @@ async def test_a_request_hook_changes_headers_and_body(
 
 @pytest.mark.slow
 async def test_an_invalid_hook_response_is_a_plugin_error(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
-    door, client = pair
-    request = await begin_attempt(door, client)
+    api_node, client = pair
+    request = await begin_attempt(api_node, client)
     for hook_response, reason in (
         ({"request": {"method": "FETCH"}}, "the request that it returned is invalid"),
         ({"request": {"timeout_of": 3}}, "is not a known field"),
@@ -156,31 +156,31 @@ async def test_an_invalid_hook_response_is_a_plugin_error(
         ({"count": {"Not a name": 1}}, "is not a valid metric name"),
     ):
         name = await made(hook_response, "request", on_error="fail")
-        ready = run_request_hooks(door, request)
+        ready = run_request_hooks(api_node, request)
         assert isinstance(ready, Unsendable)
         assert reason in str(ready)
         await client.delete(f"{PATH}/{name}")
 
 
 async def test_a_refusal_by_the_before_hook_is_final(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     name = await made({"refuse": "the shop is closed"}, "before")
-    ready = run_request_hooks(door, await begin_attempt(door, client))
+    ready = run_request_hooks(api_node, await begin_attempt(api_node, client))
     assert isinstance(ready, Unsendable)
     assert (str(ready), ready.is_final) == (f"the plugin {name}: the shop is closed", True)
 
 
 @pytest.mark.slow
 async def test_a_response_hook_can_override_the_outcome(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     name = await made({"answer": {"error": "no stock", "retry": False}}, "answer")
-    request = await begin_attempt(door, client)
-    assert door.plugins.judges(request)
-    result = run_response_hook(door, request, 200, "{}")
+    request = await begin_attempt(api_node, client)
+    assert api_node.plugins.judges(request)
+    result = run_response_hook(api_node, request, 200, "{}")
     assert (result.outcome, result.error) == (
         AttemptOutcome.FAILED,
         f"no stock (reported by the plugin {name})",
@@ -188,7 +188,7 @@ async def test_a_response_hook_can_override_the_outcome(
     assert result.retry_after_us is None
     await client.patch(f"{PATH}/{name}", json={"enabled": False})
     name = await made({"answer": {"status": 503, "body": "later"}}, "answer")
-    result = run_response_hook(door, request, 200, "{}")
+    result = run_response_hook(api_node, request, 200, "{}")
     assert (result.outcome, result.error, result.response) == (
         AttemptOutcome.FAILED,
         f"HTTP 503 (reported by the plugin {name})",
@@ -198,10 +198,10 @@ async def test_a_response_hook_can_override_the_outcome(
 
 @pytest.mark.slow
 async def test_an_invalid_module_is_rejected_with_a_reason(
-    pair: tuple[Door, httpx.AsyncClient],
+    pair: tuple[ApiNode, httpx.AsyncClient],
 ) -> None:
-    door, client = pair
-    keeping = asyncio.create_task(door.modules.run())
+    api_node, client = pair
+    keeping = asyncio.create_task(api_node.modules.run())
     for data, reason in {
         b"": "is empty",
         b"#!/bin/sh": "is not a WebAssembly module",
@@ -220,26 +220,26 @@ async def test_an_invalid_module_is_rejected_with_a_reason(
 
 @pytest.mark.slow
 async def test_a_node_without_wasmtime_follows_on_error(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     await made({"problems": []}, "validate", on_error="fail")
-    door.plugins.unavailable_reason = "wasmtime is not installed here"
+    api_node.plugins.unavailable_reason = "wasmtime is not installed here"
     refused = await client.post("/api/v1/jobs", json=JOB)
     assert "wasmtime is not installed here" in refused.text
     status = (await client.get(f"{PATH}/-/status")).json()["data"]
-    assert status["lacking"] == door.plugins.unavailable_reason
-    door.plugins.unavailable_reason = ""
-    request = await begin_attempt(door, client)
+    assert status["lacking"] == api_node.plugins.unavailable_reason
+    api_node.plugins.unavailable_reason = ""
+    request = await begin_attempt(api_node, client)
     digest = status["plugins"][0]["module"]
-    door.plugins.files.forget(digest)
-    door.plugins._hooks.clear()
-    assert not door.plugins.prepares(request), "it is known to have no such hook"
+    api_node.plugins.files.forget(digest)
+    api_node.plugins._hooks.clear()
+    assert not api_node.plugins.prepares(request), "it is known to have no such hook"
 
 
 @pytest.mark.slow
 async def test_a_new_version_of_a_suspended_plugin_is_called(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
     _, client = pair
     name = await made(plugin("unreachable"), on_error="fail")
@@ -258,21 +258,21 @@ async def test_a_new_version_of_a_suspended_plugin_is_called(
 
 @pytest.mark.slow
 async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
-    pair: tuple[Door, httpx.AsyncClient], made: Any
+    pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     hook_response = {"request": {"body": "new"}}
     await made(hook_response, "request", on_error="fail")
-    files, data = door.plugins.files, constant_plugin(json.dumps(hook_response), "request")
-    (digest,) = (entry.spec.module for entry in door.plugins.catalog.plugins)
+    files, data = api_node.plugins.files, constant_plugin(json.dumps(hook_response), "request")
+    (digest,) = (entry.spec.module for entry in api_node.plugins.catalog.plugins)
     files.forget(digest)
-    request = await begin_attempt(door, client)
+    request = await begin_attempt(api_node, client)
     results: list[Request | Unsendable] = []
     done = threading.Event()
-    door.plugins.prepare(request, lambda ready: (results.append(ready), done.set()))
+    api_node.plugins.prepare(request, lambda ready: (results.append(ready), done.set()))
     assert not results
     compile_into(files, data)
-    door.plugins.warm()
+    api_node.plugins.warm()
     assert done.wait(60)
     assert isinstance(results[0], Request)
     assert results[0].job.spec.webhook.body == "new"
@@ -282,22 +282,22 @@ async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
     "selector", sampled([{"tags": ["team:etl"]}, {"jobs": ["nightly"]}], quick=1)
 )
 async def test_a_plugin_that_selects_a_workflow_applies_to_every_step(pair, made, selector):
-    door, client = pair
+    api_node, client = pair
     await create_nightly(client)
     await made({"request": {"body": "signed", "method": "POST"}}, "request", **selector)
-    _, requests = await start_nightly(door, client)
-    bodies = [run_request_hooks(door, request).job.spec.webhook.body for request in requests]
+    _, requests = await start_nightly(api_node, client)
+    bodies = [run_request_hooks(api_node, request).job.spec.webhook.body for request in requests]
     assert bodies == ["signed"] * len(SENDERS)
-    assert not door.plugins.prepares(await begin_attempt(door, client))
+    assert not api_node.plugins.prepares(await begin_attempt(api_node, client))
 
 
 async def test_before_is_called_once_for_a_workflow_run_and_its_refusal_stops_all_steps(pair, made):
-    door, client = pair
+    api_node, client = pair
     await create_nightly(client)
     name = await made({"refuse": "frozen"}, "before", tags=["team:etl"], on_error="fail")
-    _, requests = await start_nightly(door, client)
+    _, requests = await start_nightly(api_node, client)
     for request in requests:
-        refusal = run_request_hooks(door, request)
+        refusal = run_request_hooks(api_node, request)
         assert (str(refusal), refusal.is_final) == (f"the plugin {name}: frozen", True)
     status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
     assert status["calls"]["before"]["calls"] == 1
@@ -309,28 +309,28 @@ def retry_of(request):
 
 @pytest.mark.slow
 async def test_a_retry_is_not_sent_while_the_before_hook_fails(pair, made):
-    door, client = pair
-    request = await begin_attempt(door, client)
+    api_node, client = pair
+    request = await begin_attempt(api_node, client)
     name = await made("no JSON", "before", on_error="fail")
     for attempt in (request, retry_of(request)):
-        assert str(run_request_hooks(door, attempt)).startswith(f"the plugin {name} failed")
+        assert str(run_request_hooks(api_node, attempt)).startswith(f"the plugin {name} failed")
 
 
 @pytest.mark.slow
 async def test_before_can_refuse_a_run_whose_first_attempt_was_lost(pair, made):
-    door, client = pair
+    api_node, client = pair
     await made({"refuse": "frozen"}, "before")
     assert isinstance(
-        run_request_hooks(door, retry_of(await begin_attempt(door, client))), Unsendable
+        run_request_hooks(api_node, retry_of(await begin_attempt(api_node, client))), Unsendable
     )
 
 
 @pytest.mark.slow
 async def test_before_is_not_called_again_for_a_run_that_it_admitted(pair, made):
-    door, client = pair
+    api_node, client = pair
     await made({}, "before")
-    request = await begin_attempt(door, client)
+    request = await begin_attempt(api_node, client)
     for attempt in (request, retry_of(request)):
-        assert isinstance(run_request_hooks(door, attempt), Request)
+        assert isinstance(run_request_hooks(api_node, attempt), Request)
     status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
     assert status["calls"]["before"]["calls"] == 1

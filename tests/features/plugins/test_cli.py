@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 from app.features.plugins.compiler import compile_into
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 from tests.kit.modules import constant_plugin, plugin
 
@@ -31,12 +31,12 @@ def test_check_reports_hook_results_and_errors(run: Run, tmp_path: Path) -> None
 
 
 def test_a_plugin_is_added_updated_and_disabled(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     file = tmp_path / "own.wasm"
     file.write_bytes(constant_plugin("{}", "request"))
-    served_door.plugins.files.store(file.read_bytes())
-    compile_into(served_door.plugins.files, file.read_bytes())
+    served_api_node.plugins.files.store(file.read_bytes())
+    compile_into(served_api_node.plugins.files, file.read_bytes())
     added = run("plugin", "add", "own", str(file), "--tag", "team:data", "--setting", "limit=2")
     assert added.output == "own is at version 1, and called for: request\n"
     assert run("plugin", "set", "own", "--on-error", "fail").exit_code == 0

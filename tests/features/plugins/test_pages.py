@@ -21,8 +21,8 @@ from tests.kit.tables import table_of
 def compiled_module(node: ServedNode) -> bytes:
     """Return a module that the node has compiled, which saves starting the compiler's process."""
     module = constant_plugin("{}", "request")
-    node.door.plugins.files.store(module)
-    compile_into(node.door.plugins.files, module)
+    node.api_node.plugins.files.store(module)
+    compile_into(node.api_node.plugins.files, module)
     return module
 
 
@@ -42,7 +42,7 @@ def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(
 ) -> None:
     extension = InstalledExtension("pulsar", "protocol", "chronos-pulsar", "1.0", "")
     monkeypatch.setattr("app.features.plugins.status.installed", lambda: [extension])
-    client, usage = module_pages.client, module_node.door.plugins.costs
+    client, usage = module_pages.client, module_node.api_node.plugins.costs
     uploaded = upload_module(client, compiled_module(module_node))
     client.plugins.create({"name": "sign", "module": uploaded["module"]})
     for _ in range(CONSECUTIVE_ERRORS_MAX):
@@ -64,5 +64,5 @@ def test_a_node_without_wasmtime_shows_a_warning(
     module_node: ServedNode, module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     reason = "wasmtime is not installed here"
-    monkeypatch.setattr(module_node.door.plugins, "unavailable_reason", reason)
+    monkeypatch.setattr(module_node.api_node.plugins, "unavailable_reason", reason)
     assert reason in module_pages.open("plugins.plugins").warning[0].value

@@ -12,7 +12,7 @@ import yaml
 from engine.core.clock import rfc3339
 from engine.state.messages.cluster import RegisterNode
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 POLICIES, JOBS = "/api/v1/policies", "/api/v1/jobs"
 SECURITY = yaml.safe_load("""
@@ -62,7 +62,7 @@ async def test_a_policy_is_stored_and_enforced(client: httpx.AsyncClient) -> Non
 
 
 async def test_the_exists_operator_matches_only_explicitly_set_fields(
-    client: httpx.AsyncClient, door: Door
+    client: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     await client.post(JOBS, json=job("silent"))
     await client.post(JOBS, json=job("said", timeout="5m"))
@@ -78,7 +78,7 @@ async def test_the_exists_operator_matches_only_explicitly_set_fields(
     assert described.status_code == 403
     assert (await client.patch(path, json={"timeout": "5m"})).json()["data"]["version"] == 2
     assert (await client.patch(path, json={"description": "x"})).status_code == 200
-    assert door.store.view.job("default/silent").spec.written == ("timeout", "-retry_policy")
+    assert api_node.store.view.job("default/silent").spec.written == ("timeout", "-retry_policy")
 
 
 async def test_restating_default_values_creates_no_version(client: httpx.AsyncClient) -> None:
@@ -88,12 +88,12 @@ async def test_restating_default_values_creates_no_version(client: httpx.AsyncCl
 
 
 async def test_explicit_fields_are_not_recorded_while_older_nodes_remain(
-    client: httpx.AsyncClient, door: Door
+    client: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
-    door.store.apply(RegisterNode(**old, level=2))
+    api_node.store.apply(RegisterNode(**old, level=2))
     await client.post(JOBS, json=job(timeout="5m"))
-    assert door.store.view.job("default/a").spec.written == ()
+    assert api_node.store.view.job("default/a").spec.written == ()
 
 
 async def test_a_policy_warning_is_returned_in_a_header(client: httpx.AsyncClient) -> None:
@@ -153,7 +153,7 @@ async def test_an_execution_policy_also_denies_manual_runs(client: httpx.AsyncCl
 
 
 async def test_the_next_run_skips_hours_that_a_policy_denies(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post(JOBS, json=job("hourly", schedule="0 * * * *", enabled=True))
     await client.post(JOBS, json=job("at-nine", schedule="0 9 * * *", enabled=True))
@@ -167,10 +167,10 @@ async def test_the_next_run_skips_hours_that_a_policy_denies(
     assert [item["job_name"] for item in up_next] == ["hourly"]
     assert up_next[0]["next_run"][11:16] in ("22:00", "23:00")
     coming = (await client.get(f"{JOBS}/default/at-nine/next")).json()["data"]["next"]
-    until = {"until": coming[0]["utc"], "since": rfc3339(door.clock.now_us())}
+    until = {"until": coming[0]["utc"], "since": rfc3339(api_node.clock.now_us())}
     lanes = (await client.get("/api/v1/timeline", params=until)).json()["data"]["lanes"]
     assert {mark["fire"][11:16] for lane in lanes for mark in lane["marks"]} <= {"22:00", "23:00"}
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     assert {fire_time["held"] for fire_time in coming} == {
         "policy office-hours: Nothing runs by day"
     }
@@ -190,7 +190,7 @@ async def test_a_policy_whose_own_tests_fail_is_rejected(client: httpx.AsyncClie
 
 
 async def test_the_requester_of_an_exception_cannot_approve_it(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await client.post(POLICIES, json=SECURITY, headers=root)
         ann, bob = [await issue_key(client, name, ["admin"]) for name in ("ann", "bob")]

@@ -11,14 +11,14 @@ import pytest
 
 from engine.state.messages.executions import Fire, StartExecutions
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
-Pair = tuple[Door, httpx.AsyncClient]
+Pair = tuple[ApiNode, httpx.AsyncClient]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with scratch_door(tmp_path) as opened:
+    async with scratch_api_node(tmp_path) as opened:
         yield opened
 
 
@@ -34,13 +34,13 @@ async def post_ok(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -
 
 
 async def test_a_run_reports_that_it_waits_for_a_semaphore(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     await post_ok(client, "semaphores", {"name": "db", "description": "the warehouse"})
     created = await post_ok(client, "jobs", job("a", semaphores=["db"]))
     assert (created["semaphores"], created["on_full"]) == (["db"], "wait")
     first, second = [await post_ok(client, f"jobs/{created['id']}/trigger", {}) for _ in range(2)]
-    door.begin(first["id"])
-    door.begin(second["id"])
+    api_node.begin(first["id"])
+    api_node.begin(second["id"])
     execution = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
     assert execution["reason"] == "waits for the semaphore default/db"
     (use,) = (await client.get("/api/v1/semaphores/-/usage")).json()["data"]["semaphores"]
@@ -49,10 +49,10 @@ async def test_a_run_reports_that_it_waits_for_a_semaphore(pair: Pair) -> None:
         first["id"],
         second["id"],
     ]
-    door.finish(first["id"])
-    door.begin(second["id"])
-    door.finish(second["id"])
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.finish(first["id"])
+    api_node.begin(second["id"])
+    api_node.finish(second["id"])
+    assert api_node.history.wait_for(api_node.store.index, 60)
     execution = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
     assert (execution["status"], execution["reason"]) == (
         "success",
@@ -63,14 +63,14 @@ async def test_a_run_reports_that_it_waits_for_a_semaphore(pair: Pair) -> None:
 
 
 async def test_why_names_the_holder_of_the_semaphore(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     await post_ok(client, "semaphores", {"name": "db"})
     jobs = [await post_ok(client, "jobs", job(k, semaphores=["db"], enabled=True)) for k in "ab"]
-    view = door.store.view
+    view = api_node.store.view
     fires = [(created["id"], 1, view.next_us(created["id"]), None) for created in jobs]
     claims = StartExecutions(epoch=view.epoch, fires=tuple(Fire(*fire) for fire in fires))
-    (holder,) = door.store.apply(claims).value
-    assert door.history.wait_for(door.store.index, 60)
+    (holder,) = api_node.store.apply(claims).value
+    assert api_node.history.wait_for(api_node.store.index, 60)
     params = {"at": jobs[1]["next_run"]}
     explanation = (await client.get(f"/api/v1/jobs/{jobs[1]['id']}/why", params=params)).json()[
         "data"
@@ -97,7 +97,7 @@ async def test_exceeding_the_job_quota_reports_the_remainder(pair: Pair) -> None
 
 
 async def test_a_semaphore_in_another_namespace_requires_permission(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         for namespace in ("mine", "theirs"):
             body = {"name": "db", "namespace": namespace}

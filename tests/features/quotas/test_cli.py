@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 
 JOB = "{name: a, schedule: '@daily', webhook: {url: 'http://h/'}, semaphores: [db]}"
@@ -16,10 +16,10 @@ def test_quotas_are_set_listed_and_removed(run: Run) -> None:
     assert run("quota", "set", "etl", "jobs=5").exit_code == 2
 
 
-def test_semaphore_who_lists_the_holders(run: Run, served_door: Door) -> None:
+def test_semaphore_who_lists_the_holders(run: Run, served_api_node: ApiNode) -> None:
     assert run("semaphore", "set", "db", "--permits", "2").output == "default/db has 2 permits\n"
     assert run("job", "create", "-f", "-", stdin=JOB).exit_code == 0
     assert run("job", "trigger", "default/a").exit_code == 0
-    (execution,) = served_door.store.view.open_executions()
-    served_door.begin(execution.id)
+    (execution,) = served_api_node.store.view.open_executions()
+    served_api_node.begin(execution.id)
     assert execution.id in run("semaphore", "who").output

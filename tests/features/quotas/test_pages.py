@@ -18,7 +18,7 @@ def test_saving_a_quota_preserves_the_other_fields(served: ServedNode, pages: Pa
     )
     client.semaphores.create({"name": "db"})
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": served.url}, "semaphores": ["db"]}
-    served.door.begin(client.jobs.trigger(client.jobs.create(job)["id"])["id"])
+    served.api_node.begin(client.jobs.trigger(client.jobs.create(job)["id"])["id"])
     at = pages.open("quotas.namespaces")
     assert "1 of 1 taken" in texts(at)
     at.selectbox(key="namespace_chosen").select("etl").run()

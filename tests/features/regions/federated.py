@@ -14,9 +14,9 @@ from app.features.regions.previous_versions import PreviousVersionFinder
 from app.features.regions.replication import RegionReplicator
 from app.node.remote_clusters import ClusterRequestError
 from engine.model.resource import Resource
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.clocks import FixedStartClock
 from tests.kit.cluster import PATIENCE_S
-from tests.kit.door import Door, scratch_door
 
 CLOCK = FixedStartClock()
 
@@ -50,18 +50,18 @@ class Region:
     """One region. While `is_cut` is set, it neither sends nor serves cross-region requests."""
 
     def __init__(
-        self, name: str, door: Door, client: httpx.AsyncClient, regions: dict[str, Region]
+        self, name: str, api_node: ApiNode, client: httpx.AsyncClient, regions: dict[str, Region]
     ):
-        self.name, self.door, self.client, self._known = name, door, client, regions
+        self.name, self.api_node, self.client, self._known = name, api_node, client, regions
         self.is_cut = False
         self.syncing = RegionReplicator(
             name,
-            door.store,
-            door.gate,
+            api_node.store,
+            api_node.gate,
             self,
-            epoch=lambda: door.store.view.epoch,
-            clock=door.clock,
-            find_before=PreviousVersionFinder(door.history, door.queries),
+            epoch=lambda: api_node.store.view.epoch,
+            clock=api_node.clock,
+            find_before=PreviousVersionFinder(api_node.history, api_node.queries),
         )
 
     async def calls(self, region: Resource) -> RegionLink:
@@ -95,7 +95,7 @@ async def until(fetch: Callable[[], Awaitable[Any]], holds: Callable[[Any], Any]
 
 def open_region(data_dir: Path) -> AbstractAsyncContextManager[Any]:
     """Open a region's node. Regions share a clock, because the later of two edits wins."""
-    return scratch_door(data_dir, clock=CLOCK)
+    return scratch_api_node(data_dir, clock=CLOCK)
 
 
 @asynccontextmanager
@@ -106,11 +106,11 @@ async def federated(
     **placement: Any,
 ) -> AsyncIterator[list[Region]]:
     """Yield regions that share what a placement selects. `opened` starts each one's node."""
-    async with AsyncExitStack() as doors:
+    async with AsyncExitStack() as nodes:
         regions: dict[str, Region] = {}
         for name in names:
-            door = await doors.enter_async_context(opened(folder / name))
-            regions[name] = Region(name, *door, regions)
+            api_node = await nodes.enter_async_context(opened(folder / name))
+            regions[name] = Region(name, *api_node, regions)
         for region in regions.values():
             peers = [name for name in names if name != region.name]
             documents = [{"kind": "connection", "name": name, "url": "http://a"} for name in peers]

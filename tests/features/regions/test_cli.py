@@ -17,7 +17,7 @@ def regions(run: Run, served: ServedNode) -> None:
     options = ("--country", "DE", "--latitude", "50.1", "--longitude", "-8.7")
     assert "eu saved" in run("region", "set", "eu", *options).output
     assert run("placement", "set", "all", "--mode", "failover", "--region", "us").exit_code == 0
-    lose_region(served.door)
+    lose_region(served.api_node)
 
 
 def test_status_and_jobs_show_the_takeover_and_placement_reasons(

@@ -14,9 +14,9 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import accessibility_violations, idle
 from tests.features.regions.federated import federated
+from tests.kit.api_node import ApiNode
 from tests.kit.cluster import wait_for
 from tests.kit.console import console_of
-from tests.kit.door import Door
 from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.browser
@@ -30,10 +30,10 @@ def served(tmp_path: Path) -> Iterator[list[ServedNode]]:
     regions: list[ServedNode] = []
 
     @asynccontextmanager
-    async def opened(folder: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
+    async def opened(folder: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
         regions.append(ServedNode(folder))
         async with httpx.AsyncClient(base_url=regions[-1].url, timeout=60) as client:
-            yield regions[-1].door, client
+            yield regions[-1].api_node, client
 
     async def edit() -> None:
         async with federated(tmp_path, opened=opened) as (eu, us):

@@ -38,7 +38,8 @@ def test_lost_region_is_shown_without_a_reload(
     served: ServedNode, tmp_path: Path, page: Page
 ) -> None:
     lose_region(
-        served.door, tuple(Member(name=member.name, country=member.country) for member in MEMBERS)
+        served.api_node,
+        tuple(Member(name=member.name, country=member.country) for member in MEMBERS),
     )
     with console_of(served, tmp_path) as console:
         page.goto(f"{console.url}/regions")
@@ -46,7 +47,7 @@ def test_lost_region_is_shown_without_a_reload(
         taken_over = page.get_by_text("eu runs 1 of its jobs")
         expect(page.get_by_text("us · 1")).to_be_visible()  # on the map
         expect(taken_over).to_have_count(0)
-        lose_region(served.door)
+        lose_region(served.api_node)
         expect(taken_over).to_be_visible()  # without any interaction
         assert not accessibility_violations(page)
         page.get_by_role("button", name="Show jobs").click()

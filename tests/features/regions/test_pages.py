@@ -13,7 +13,7 @@ from engine.state.replicas import OPEN, Conflict, ReplicationUpdate
 from pages.regions import regions
 from tests.features.regions.lost_region import lose_region
 from tests.features.resources.test_pages import field
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
@@ -32,12 +32,12 @@ def region_eu(module_node: ServedNode) -> None:
     ]
     with pages_of(module_node.url) as pages:
         pages.client.apply_documents({"documents": documents})
-    lose_region(module_node.door)
+    lose_region(module_node.api_node)
 
 
-def record_conflict(door: Door, body: dict[str, Any] | None) -> str:
+def record_conflict(api_node: ApiNode, body: dict[str, Any] | None) -> str:
     """Record that an edit of the job `load` in the region `ap` was overruled."""
-    store = door.store
+    store = api_node.store
     conflict = Conflict(
         thing="job/default/load", region="ap", at=store.now_us(), body=body, state=OPEN
     )
@@ -54,7 +54,9 @@ def test_the_page_shows_takeovers_and_isolation(
         silence = {"ap": 75_000_000}
         return {"holds": False, "silent_us": silence, "said": {}, "faults": {"us": "no *answer*"}}
 
-    monkeypatch.setattr(module_node.door.context.get(coordinator), "membership_status", isolated)
+    monkeypatch.setattr(
+        module_node.api_node.context.get(coordinator), "membership_status", isolated
+    )
     at = module_pages.open("regions.regions")
     assert "eu runs no shared jobs now" in at.error[0].value
     assert "eu runs 4 of its jobs" in unescaped_texts(at)
@@ -91,9 +93,9 @@ def test_the_job_page_shows_its_region_and_the_reason(module_pages: Pages) -> No
 def test_a_conflict_is_resolved_with_one_click(
     module_pages: Pages, module_node: ServedNode
 ) -> None:
-    view = module_node.door.store.view
+    view = module_node.api_node.store.view
     edit = body_of(view.job("default/load")) | {"schedule": "@daily"}
-    conflict = record_conflict(module_node.door, edit)
+    conflict = record_conflict(module_node.api_node, edit)
     at = module_pages.open("regions.conflicts", conflict=conflict)
     rows = [row["cells"] for row in table_of(at, "conflict_fields").data["rows"]]
     assert ["schedule", "@hourly", "@daily"] in rows
@@ -107,7 +109,9 @@ def test_a_conflict_is_resolved_with_one_click(
 
 
 def test_an_overruled_deletion_is_explained(module_pages: Pages, module_node: ServedNode) -> None:
-    at = module_pages.open("regions.conflicts", conflict=record_conflict(module_node.door, None))
+    at = module_pages.open(
+        "regions.conflicts", conflict=record_conflict(module_node.api_node, None)
+    )
     assert "deleted this resource. It currently exists" in unescaped_texts(at)
 
 

@@ -6,13 +6,13 @@ from pathlib import Path
 
 from engine.model.workflows.workflow import step_job
 from tests.features.quotas.test_api import job, post_ok
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 REGION_CONFIG = {"data_residency": ["DE", "FR"], "routing": "fixed", "regions": ["frankfurt"]}
 
 
 async def test_data_residency_countries_are_normalized_and_validated(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path) as (_, client):
+    async with scratch_api_node(tmp_path) as (_, client):
         config = REGION_CONFIG | {"data_residency": ["de", "France"]}
         await post_ok(client, "jobs", job("close", region_config=config))
         stored = (await client.get("/api/v1/jobs/default%2Fclose")).json()["data"]
@@ -27,8 +27,8 @@ async def test_data_residency_countries_are_normalized_and_validated(tmp_path: P
 async def test_workflow_steps_inherit_data_residency(tmp_path: Path) -> None:
     nodes = {"load": {"type": "http", "config": {"url": "http://127.0.0.1:9/load"}}}
     flow = {"schedule": "@daily", "dispatch": {"type": "workflow", "workflow": {"nodes": nodes}}}
-    async with scratch_door(tmp_path) as (door, client):
-        view = door.store.view
+    async with scratch_api_node(tmp_path) as (api_node, client):
+        view = api_node.store.view
         for countries, reason in (([], ""), (["FR"], "it may run in FR only")):
             about = {"region_config": {"data_residency": countries}}
             made_one = await post_ok(

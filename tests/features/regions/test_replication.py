@@ -26,7 +26,7 @@ def job(**fields: Any) -> dict[str, Any]:
 
 
 def jobs(*regions: Region) -> list[Any]:
-    return [region.door.store.view.job("default/a") for region in regions]
+    return [region.api_node.store.view.job("default/a") for region in regions]
 
 
 async def edit_during_partition(eu: Region, us: Region, eu_patch: Any, us_patch: Any) -> None:
@@ -191,7 +191,7 @@ async def test_an_approval_covers_only_the_version_that_its_region_had(
     author = Caller("ann", Access([Grant(("job:*",), not_own=("job:enable",))]))
     path = "jobs/default/a"
     async with federated(tmp_path, conflicts=conflicts) as (eu, us):
-        writes = eu.door.services.gate.jobs
+        writes = eu.api_node.services.gate.jobs
         await writes.create([job(enabled=False)], actor=author, request_id="first")
         assert (await us.until(path, bool))["authored_by"] == ["ann"]
         if conflicts == "merge":

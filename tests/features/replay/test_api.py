@@ -10,7 +10,7 @@ from analytics.replay.recording import recording_of
 from analytics.replay.session import Session
 from app.features.replay.recordings import recent_recordings
 from engine.model.runs.execution import AttemptOutcome
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.recordings import SECRET, retried
 from tests.kit.sizes import sampled
 
@@ -25,14 +25,14 @@ JOB = {
 
 
 async def finished_run(
-    door: Door, client: httpx.AsyncClient, outcome: AttemptOutcome = AttemptOutcome.SUCCESS
+    api_node: ApiNode, client: httpx.AsyncClient, outcome: AttemptOutcome = AttemptOutcome.SUCCESS
 ) -> str:
     """Create a finished run with two recorded steps and return its ID."""
     await client.post("/api/v1/jobs", json=JOB)
     response = await client.post("/api/v1/jobs/default/nightly/trigger")
     identity = str(response.json()["data"]["id"])
-    door.begin(identity)
-    door.finish(identity, outcome)
+    api_node.begin(identity)
+    api_node.finish(identity, outcome)
     return identity
 
 
@@ -54,9 +54,9 @@ def sample_session() -> dict[str, Any]:
 
 
 async def test_a_recording_lists_its_steps_with_the_state_after_each(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    identity = await finished_run(door, client)
+    identity = await finished_run(api_node, client)
     data = (await client.get(f"/api/v1/executions/{identity}/replay")).json()["data"]
     assert data["execution"]["job_name"] == "nightly"
     assert data["total"] == 2
@@ -69,8 +69,10 @@ async def test_a_recording_lists_its_steps_with_the_state_after_each(
     assert data["steps"][1]["state"]["request"] == 1
 
 
-async def test_each_move_sets_the_cursor_and_status(door: Door, client: httpx.AsyncClient) -> None:
-    identity = await finished_run(door, client)
+async def test_each_move_sets_the_cursor_and_status(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
+    identity = await finished_run(api_node, client)
     question = {"execution_id": identity}
     cases = [
         ({}, 0, "initialized"),
@@ -114,8 +116,10 @@ async def test_secrets_in_an_uploaded_session_are_redacted(client: httpx.AsyncCl
     assert SECRET not in response.text
 
 
-async def test_all_errors_in_a_request_are_reported(door: Door, client: httpx.AsyncClient) -> None:
-    identity = await finished_run(door, client)
+async def test_all_errors_in_a_request_are_reported(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
+    identity = await finished_run(api_node, client)
     fields = await error_fields(
         client, execution_id=identity, cursor=3, breakpoints=["detail.status >", 4], watches="x"
     )
@@ -160,10 +164,10 @@ async def test_a_session_is_uploaded_once_and_then_referenced_by_name(
 
 
 async def test_an_evicted_session_returns_404_with_a_hint(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     first = await evaluated(client, session=sample_session())
-    door.context.get(recent_recordings).bytes_max = 1
+    api_node.context.get(recent_recordings).bytes_max = 1
     document = sample_session() | {"cursor": 1}
     second = await evaluated(client, session=document)
     response = await client.post(EVALUATE, json={"recording": first["recording"]})
@@ -175,9 +179,9 @@ async def test_an_evicted_session_returns_404_with_a_hint(
 
 
 async def test_a_page_of_steps_has_the_same_state_as_the_full_recording(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    identity = await finished_run(door, client)
+    identity = await finished_run(api_node, client)
     url = f"/api/v1/executions/{identity}/replay"
     part = (await client.get(url, params={"first": 2, "limit": 1})).json()["data"]
     full = (await client.get(url)).json()["data"]
@@ -189,32 +193,32 @@ async def test_a_page_of_steps_has_the_same_state_as_the_full_recording(
 
 
 async def test_an_open_run_is_reloaded_and_a_finished_run_is_cached(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     response = await client.post("/api/v1/jobs/default/nightly/trigger")
     identity = str(response.json()["data"]["id"])
     assert (await evaluated(client, execution_id=identity))["total"] == 0
-    door.begin(identity)
-    door.finish(identity, AttemptOutcome.SUCCESS)
+    api_node.begin(identity)
+    api_node.finish(identity, AttemptOutcome.SUCCESS)
     assert (await evaluated(client, execution_id=identity))["total"] == 2
-    assert door.context.get(recent_recordings).of_execution(identity) is not None
+    assert api_node.context.get(recent_recordings).of_execution(identity) is not None
 
 
-async def test_two_executions_are_compared(door: Door, client: httpx.AsyncClient) -> None:
-    first, second = await finished_run(door, client), await finished_run(door, client)
+async def test_two_executions_are_compared(api_node: ApiNode, client: httpx.AsyncClient) -> None:
+    first, second = await finished_run(api_node, client), await finished_run(api_node, client)
     data = (await client.get(f"/api/v1/executions/{first}/compare/{second}")).json()["data"]
     assert (data["left"]["id"], data["right"]["id"]) == (first, second)
     assert data["first_difference"] is None
-    worse = await finished_run(door, client, AttemptOutcome.FAILED)
+    worse = await finished_run(api_node, client, AttemptOutcome.FAILED)
     data = (await client.get(f"/api/v1/executions/{first}/compare/{worse}")).json()["data"]
     assert data["first_difference"]["field"] == "outcome"
 
 
 async def test_a_session_is_exported_as_json_and_imported(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    identity = await finished_run(door, client)
+    identity = await finished_run(api_node, client)
     url = f"/api/v1/executions/{identity}/replay.json"
     response = await client.get(
         url, params={"cursor": 1, "breakpoint": "error", "watch": "attempt"}
@@ -227,9 +231,9 @@ async def test_a_session_is_exported_as_json_and_imported(
 
 
 async def test_a_session_is_exported_as_sandboxed_html(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    identity = await finished_run(door, client)
+    identity = await finished_run(api_node, client)
     response = await client.get(f"/api/v1/executions/{identity}/replay.html")
     assert response.headers["content-type"] == "text/html; charset=utf-8"
     assert "sandbox allow-scripts" in response.headers.get_list("content-security-policy")
@@ -239,17 +243,19 @@ async def test_a_session_is_exported_as_sandboxed_html(
 @pytest.mark.parametrize(
     "path", sampled(["replay", "replay.json", "replay.html", "compare/{id}"], quick=1)
 )
-async def test_an_unknown_run_returns_404(door: Door, client: httpx.AsyncClient, path: str) -> None:
-    identity = await finished_run(door, client)
+async def test_an_unknown_run_returns_404(
+    api_node: ApiNode, client: httpx.AsyncClient, path: str
+) -> None:
+    identity = await finished_run(api_node, client)
     response = await client.get("/api/v1/executions/exe_none/" + path.format(id=identity))
     assert response.status_code == 404
     assert response.json()["error"]["code"] == "NOT_FOUND"
 
 
 async def test_an_export_rejects_an_invalid_cursor_and_breakpoint(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    identity = await finished_run(door, client)
+    identity = await finished_run(api_node, client)
     url = f"/api/v1/executions/{identity}/replay.html"
     response = await client.get(url, params={"cursor": 9, "breakpoint": "step.knd"})
     assert response.status_code == 400

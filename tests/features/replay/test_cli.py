@@ -11,7 +11,7 @@ from analytics.replay.recording import recording_of
 from analytics.replay.session import Session
 from app.features.replay.stepper import Stepper
 from engine.model.runs.execution import AttemptOutcome
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 from tests.kit.recordings import SECRET, attempt, execution, retried, step
 
@@ -19,12 +19,14 @@ JOB = 'name: beat\nschedule: "@yearly"\nwebhook: {url: "http://127.0.0.1:9/x"}\n
 ONCE = "retry_policy: {max_attempts: 1}\n"
 
 
-def finished_run(run: Run, door: Door, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> str:
+def finished_run(
+    run: Run, api_node: ApiNode, outcome: AttemptOutcome = AttemptOutcome.SUCCESS
+) -> str:
     run("job", "apply", "-f", "-", stdin=JOB + ONCE)
     result = run("job", "trigger", "default/beat", "-o", "json")
     identity = str(json.loads(result.stdout)["id"])
-    door.begin(identity)
-    door.finish(identity, outcome)
+    api_node.begin(identity)
+    api_node.finish(identity, outcome)
     return identity
 
 
@@ -46,8 +48,8 @@ def positions(output: list[str]) -> list[str]:
     return [line.split()[1] for line in output if line.startswith("step ")]
 
 
-def test_an_execution_is_stepped_through_by_commands(run: Run, served_door: Door) -> None:
-    identity = finished_run(run, served_door)
+def test_an_execution_is_stepped_through_by_commands(run: Run, served_api_node: ApiNode) -> None:
+    identity = finished_run(run, served_api_node)
     result = run("replay", "step", identity, "-b", "request", "-w", "detail.url", stdin="c\nc\nq\n")
     assert result.exit_code == 0, result.output
     assert f"beat {identity}: success, 2 steps" in result.stdout
@@ -132,12 +134,14 @@ def test_terminal_control_characters_are_not_printed() -> None:
 
 
 @pytest.mark.slow
-def test_two_executions_are_compared(run: Run, served_door: Door) -> None:
-    first, second = finished_run(run, served_door), finished_run(run, served_door)
+def test_two_executions_are_compared(run: Run, served_api_node: ApiNode) -> None:
+    first, second = finished_run(run, served_api_node), finished_run(run, served_api_node)
     same = run("replay", "compare", first, second)
     assert same.exit_code == 0, same.output
     assert "both runs match" in same.stdout
-    worse = run("replay", "compare", first, finished_run(run, served_door, AttemptOutcome.FAILED))
+    worse = run(
+        "replay", "compare", first, finished_run(run, served_api_node, AttemptOutcome.FAILED)
+    )
     assert worse.exit_code == 1
     assert "first difference: attempt 1, outcome" in worse.stdout
     assert worse.stdout.splitlines()[2] == "Outcome: success / failed"
@@ -145,9 +149,9 @@ def test_two_executions_are_compared(run: Run, served_door: Door) -> None:
 
 
 def test_an_export_is_written_and_stepped_through_without_a_node(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
-    identity = finished_run(run, served_door)
+    identity = finished_run(run, served_api_node)
     page, file = tmp_path / "run.html", tmp_path / "run.json"
     assert (
         run("replay", "export", identity, "--format", "html", "--output", str(page)).exit_code == 0

@@ -48,10 +48,10 @@ def create_job(client: ApiClient, name: str, attempts: int) -> str:
 
 def record(node: ServedNode, client: ApiClient, job: str, *attempts: dict[str, Any]) -> str:
     """Run a job with the steps and outcomes of sample attempts, and return the run's ID."""
-    door, run = node.door, client.jobs.trigger(job)["id"]
+    api_node, run = node.api_node, client.jobs.trigger(job)["id"]
     for sample in attempts:
-        door.begin(run)
-        started_us = door.store.view.execution(run).attempt_started_us
+        api_node.begin(run)
+        started_us = api_node.store.view.execution(run).attempt_started_us
         trace = [
             [step["kind"], int(step["offset_ms"] * 1000), step["detail"]]
             for step in sample["steps"]
@@ -67,8 +67,8 @@ def record(node: ServedNode, client: ApiClient, job: str, *attempts: dict[str, A
             response=sample["response"],
             trace=json.dumps(trace),
         )
-        door.store.apply(RecordExecutions(results=(result,)))
-    assert door.history.wait_for(door.store.view.applied_index, 60)
+        api_node.store.apply(RecordExecutions(results=(result,)))
+    assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
     return run
 
 
@@ -217,7 +217,7 @@ def test_a_failed_comparison_shows_an_error_and_the_steps(pages: Pages, run: str
 def test_a_workflow_lists_its_steps_and_is_compared_by_input_and_step(
     pages: Pages, module_node: ServedNode
 ) -> None:
-    leader = FakeLeader(module_node.door)
+    leader = FakeLeader(module_node.api_node)
     nodes = {
         name: {
             "type": "http",
@@ -232,7 +232,7 @@ def test_a_workflow_lists_its_steps_and_is_compared_by_input_and_step(
         run = pages.client.workflows.trigger(workflow, {"inputs": {"day": day}})["id"]
         leader.finish()
         leader.broken.add("load")
-    assert leader.door.history.wait_for(leader.door.store.view.applied_index, 60)
+    assert leader.api_node.history.wait_for(leader.api_node.store.view.applied_index, 60)
     at = pages.open(PAGE, id=run)
     names = [step["name"] for step in listed(at)["steps"]]
     assert names == ["Schedule", "Preparation", "extract", "load", "Error"]
@@ -246,7 +246,7 @@ def test_a_workflow_lists_its_steps_and_is_compared_by_input_and_step(
 def test_a_waiting_workflow_is_exported_without_its_secret_input(
     pages: Pages, module_node: ServedNode
 ) -> None:
-    leader = FakeLeader(module_node.door)
+    leader = FakeLeader(module_node.api_node)
     document = {"name": "signed", "inputs": {"day": "mon", "password": ""}}
     nodes = {"sign": {"type": "approval", "config": {"message": "Publish?"}}}
     workflow = pages.client.workflows.create({**document, "nodes": nodes})["id"]
@@ -311,7 +311,7 @@ def test_a_file_is_uploaded_once_and_again_after_eviction(
     pages.client.http.event_hooks["request"].append(sent.append)
     at = request(upload(pages, exported()), step=2)
     assert sum(b'"session"' in message.content for message in sent) == 1
-    monkeypatch.setattr(module_node.door.context.get(recent_recordings), "bytes_max", 0)
+    monkeypatch.setattr(module_node.api_node.context.get(recent_recordings), "bytes_max", 0)
     pages.client.evaluate_replay({"session": json.loads(exported(job_name="newer"))})
     sent.clear()
     assert listed(request(at, step=3))["step"] == 3

@@ -29,7 +29,7 @@ WITHOUT_INPUT = ("list_reports", "list_written_reports")
 async def report_run(data: Data) -> str:
     report = {"webhook": None, "dispatch": {"type": "report", "report": {"kind": "weekly"}}}
     identity = await data.create("jobs", JOB | report)
-    run, store = await data.create(f"jobs/{identity}/trigger"), data.door.store
+    run, store = await data.create(f"jobs/{identity}/trigger"), data.api_node.store
     job, now = store.view.job(identity), store.now_us()
     assert job is not None
     record = ReportRecord(
@@ -38,7 +38,7 @@ async def report_run(data: Data) -> str:
         title="",
         summary="",
     )
-    data.door.begin(run)
-    data.door.finish(run, response=msgspec.json.encode(record).decode())
+    data.api_node.begin(run)
+    data.api_node.finish(run, response=msgspec.json.encode(record).decode())
     data.wait_for_history()
     return run

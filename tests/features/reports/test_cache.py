@@ -21,7 +21,7 @@ def node(tmp_path_factory):
     with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
         node.create_job("orders")
         add_run(node, "first", END_US - HOUR_US)
-        history = node.door.history
+        history = node.api_node.history
         wait_for(lambda: history.exported_revision == history.progress.revision, what="an export")
         yield node
 

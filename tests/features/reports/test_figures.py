@@ -20,8 +20,8 @@ from engine.model.jobs.canary import Canary, CanaryRule, TimeTrial
 from engine.model.runs.outcome import STOPPED_SUFFIX
 from engine.state.state import State
 from engine.state.view import View
+from tests.kit.api_node import open_api_node
 from tests.kit.clocks import SetClock
-from tests.kit.door import open_door
 
 NOW = datetime(2027, 3, 10, 12, tzinfo=UTC)
 NOW_US = int(NOW.timestamp()) * 1_000_000
@@ -86,8 +86,8 @@ def figures_of(rows):
     }
 
 
-def rules_with_alerts(door, tallies):
-    view = door.store.view
+def rules_with_alerts(api_node, tallies):
+    view = api_node.store.view
     return [
         rule.key.rpartition("/")[2]
         for rule in rules_of(view)
@@ -95,7 +95,7 @@ def rules_with_alerts(door, tallies):
     ]
 
 
-def check_canary(door, rows):
+def check_canary(api_node, rows):
     """A canary compares the runs that started, and a trial also the fire times that did not."""
     rows = rows[rows.trigger.isin(["schedule", "event"]) & (rows.outcome != "skipped")]
     no_jobs = View(State(), nullcontext())
@@ -103,14 +103,14 @@ def check_canary(door, rows):
     for kind, compared in ((None, rows[rows.started_at.notna()]), (trial, rows)):
         canary = Canary(base=1, version=2, rule=CanaryRule(steps=(50,), trial=kind), begun_us=(0,))
         # Without the job, a trial does not narrow the runs to the times of its two schedules.
-        runs = canary_version_runs(door.history, no_jobs, rows.job_id.iloc[0], canary)
+        runs = canary_version_runs(api_node.history, no_jobs, rows.job_id.iloc[0], canary)
         assert len(runs) == compared.fires.sum()
         assert sum(runs["went_well"].to_pylist()) == (compared.outcome == "succeeded").sum()
 
 
-def check_experiment(door, rows):
+def check_experiment(api_node, rows):
     count = rows[rows.trigger != "backfill"].groupby("outcome").fires.sum()
-    due = DueRuns(door.store.view, door.history, "shop", ["feed"], 0, NOW_US)
+    due = DueRuns(api_node.store.view, api_node.history, "shop", ["feed"], 0, NOW_US)
     total, (point,) = due.count([]), due.points(NOW_US)
     for counted in (total, SimpleNamespace(**point)):
         assert (counted.runs - counted.failed, counted.failed) == (count.succeeded, count.failed)
@@ -122,7 +122,7 @@ def check_experiment(door, rows):
 async def test_every_surface_agrees_with_pandas(tmp_path, seed):
     clock = SetClock()
     clock.wall = NOW_US
-    async with open_door(tmp_path, clock=clock) as (door, client):
+    async with open_api_node(tmp_path, clock=clock) as (api_node, client):
 
         async def call(path, document=None):
             method = "POST" if document else "GET"
@@ -145,12 +145,12 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
         frame = pd.DataFrame(
             random_history(Random(seed), jobs | {"feed.load": f"{jobs['feed']}.load"})
         )
-        assert door.history.wait_for(door.store.index, 60)
-        with door.history.exclusive_transaction() as db:
+        assert api_node.history.wait_for(api_node.store.index, 60)
+        with api_node.history.exclusive_transaction() as db:
             db.register("frame", frame.drop(columns="outcome"))
             db.execute("INSERT INTO executions BY NAME FROM frame")
             request_reexport(db, 1)
-        door.export()
+        api_node.export()
 
         week = frame[frame.completed_at >= pd.Timestamp(NOW_US - 7 * DAY_US, unit="us")]
         everything, feed = (
@@ -175,7 +175,7 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
             for row in reports["weekly"]["sections"][1]["tables"][0]["rows"]
             if row[0] == "shop/feed"
         )
-        tallies = door.queries.tallies(NOW_US - 7 * DAY_US)
+        tallies = api_node.queries.tallies(NOW_US - 7 * DAY_US)
         assert tallies.keys() == set(jobs.values())
         evaluated, lost = tallies[jobs["feed"]]
         in_week = "in the last 7 days"
@@ -233,9 +233,9 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
         for name, margin in (("met", -0.01), ("unmet", 0.01)):
             objective = 100 * stats["success_rate"] + margin
             await call("rules", {"name": name, **BUDGET_RULE, "objective": objective})
-        assert rules_with_alerts(door, {jobs["feed"]: (evaluated, lost)}) == ["unmet"]
-        check_canary(door, frame[frame.job_name == "feed"])
-        check_experiment(door, frame[frame.job_name == "feed"])
+        assert rules_with_alerts(api_node, {jobs["feed"]: (evaluated, lost)}) == ["unmet"]
+        check_canary(api_node, frame[frame.job_name == "feed"])
+        check_experiment(api_node, frame[frame.job_name == "feed"])
 
         automatic = frame.trigger.isin(["schedule", "event", "workflow"])
         expected = figures_of(frame[(frame.job_name == "feed") & automatic])

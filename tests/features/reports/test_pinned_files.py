@@ -4,14 +4,14 @@ import pytest
 
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 PARTS = [{"file": {"job": "billing/sales", "name": "chart.png"}}]
 
 
 @pytest.mark.slow
 async def test_a_file_is_looked_up_with_the_readers_permissions(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         client.headers.update(bearer(ADMIN))
         job = {"name": "sales", "namespace": "billing", "schedule": "@daily", "command": "true"}
         report = {"name": "board", "namespace": "shop", "queries": PARTS}

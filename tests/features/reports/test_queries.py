@@ -11,7 +11,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-async def api(door, client):
+async def api(api_node, client):
     """Calls the API of a node that has one priced run on each of the last 30 days."""
 
     async def call(path, document=None, **params):
@@ -20,7 +20,9 @@ async def api(door, client):
         assert response.is_success, response.text
         return response.content if "format" in params else response.json()["data"]
 
-    call.noon = lambda days: rfc3339((door.clock.now_us() // DAY_US - days) * DAY_US + DAY_US // 2)
+    call.noon = lambda days: rfc3339(
+        (api_node.clock.now_us() // DAY_US - days) * DAY_US + DAY_US // 2
+    )
     ends = map(call.noon, range(1, 31))
     runs = [
         {"job_name": "a", "status": "success", "started_at": at, "completed_at": at} for at in ends

@@ -25,8 +25,8 @@ async def test_new_sections_come_last_in_json_and_first_in_documents(client):
 
 
 @pytest.mark.slow
-async def test_data_ends_now_and_a_document_at_midnight(door, client):
-    before = rfc3339(door.clock.now_us())[:19]
+async def test_data_ends_now_and_a_document_at_midnight(api_node, client):
+    before = rfc3339(api_node.clock.now_us())[:19]
     assert (await client.get(f"{WEEKLY}?zone=Asia/Tokyo")).json()["data"]["until"][:19] >= before
     file = (await client.get(f"{WEEKLY}?zone=Asia/Tokyo&format=xlsx")).content
     summary = {row[0]: row[1] for row in openpyxl.load_workbook(io.BytesIO(file))["summary"].values}
@@ -42,7 +42,7 @@ async def test_a_users_report_has_whole_days_in_every_format(client):
 
 
 @pytest.mark.parametrize(("channel", "hour"), [("", 7), ("boss", 0)])
-async def test_a_job_covers_whole_days_only_if_it_sends_a_document(door, channel, hour):
+async def test_a_job_covers_whole_days_only_if_it_sends_a_document(api_node, channel, hour):
     order, day = ReportOrder(kind="weekly", channel=channel), 20_000 * DAY_US
-    weekly = find_definition(door.store.view, "weekly")
+    weekly = find_definition(api_node.store.view, "weekly")
     assert parameters_of(order, "UTC", day + 7 * HOUR_US, weekly).until_us == day + hour * HOUR_US

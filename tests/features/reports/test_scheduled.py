@@ -17,8 +17,8 @@ from engine.dispatch.worker import Worker
 from engine.model.jobs.job import ReportOrder
 from engine.model.runs.execution import AttemptOutcome, Execution, Status, Trigger
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.api_node import open_api_node
 from tests.kit.cluster import wait_for
-from tests.kit.door import open_door
 from tests.kit.mailbox import mailbox
 
 ERROR = "Диск полон, zażółć – 磁盘已满"
@@ -26,14 +26,14 @@ FAILED = "SELECT job, error, completed_at FROM runs WHERE is_failure AND complet
 
 
 class Node:
-    def __init__(self, door, client):
-        self.door, self.client, self.results = door, client, []
+    def __init__(self, api_node, client):
+        self.api_node, self.client, self.results = api_node, client, []
         self.worker = Worker(
             limits=WorkerLimits(),
-            clock=door.clock,
+            clock=api_node.clock,
             may_send=lambda: True,
             on_results=self.results.extend,
-            own={"report": door.hooks.protocols["report"]},
+            own={"report": api_node.hooks.protocols["report"]},
         )
         self.worker.start()
 
@@ -44,16 +44,16 @@ class Node:
 
     async def start(self, report, **fields):
         """Create a report job in `shop`, and start an attempt of it."""
-        name = f"report-{len(self.door.store.view.jobs())}"
+        name = f"report-{len(self.api_node.store.view.jobs())}"
         dispatch = {"type": "report", "report": report}
         document = {"name": name, "namespace": "shop", "schedule": "@daily", "dispatch": dispatch}
-        job = self.door.store.view.job((await self.post("jobs", document | fields))["id"])
+        job = self.api_node.store.view.job((await self.post("jobs", document | fields))["id"])
         run = Execution(
             id=f"exe_{name}",
             job_id=job.id,
             job_version=1,
             trigger=Trigger.SCHEDULE,
-            scheduled_us=self.door.clock.now_us(),
+            scheduled_us=self.api_node.clock.now_us(),
             status=Status.RUNNING,
         )
         self.worker.submit([Request(execution=run, job=job)])
@@ -68,12 +68,12 @@ class Node:
 @pytest.fixture
 async def node(tmp_path):
     config = config_with_auth(str(tmp_path))
-    async with open_door(tmp_path, config, SystemClock()) as (door, client):
+    async with open_api_node(tmp_path, config, SystemClock()) as (api_node, client):
         client.headers.update(bearer(ADMIN))
-        node = Node(door, client)
+        node = Node(api_node, client)
         runs = [
             {"namespace": namespace, "job_name": "backup", "status": "failed", "error": ERROR}
-            | {"completed_at": rfc3339(door.clock.now_us() - hours * HOUR_US)}
+            | {"completed_at": rfc3339(api_node.clock.now_us() - hours * HOUR_US)}
             for namespace in ("shop", "secret")
             for hours in (30, 54)
         ]
@@ -153,9 +153,9 @@ async def test_a_team_gets_no_other_teams_runs_through_a_scheduled_report(node, 
 async def test_a_summary_is_listed_only_for_those_who_may_read_what_it_covers(node):
     result = await node.run({"kind": "failures"})
     run = (await node.post("jobs/shop/report-0/trigger", {}))["id"]
-    node.door.begin(run)
-    node.door.finish(run, response=result.response)
-    assert node.door.history.wait_for(node.door.store.index, 10)
+    node.api_node.begin(run)
+    node.api_node.finish(run, response=result.response)
+    assert node.api_node.history.wait_for(node.api_node.store.index, 10)
     team = await issue_key(node.client, "team", ["operator"], "shop")
     reader = await issue_key(node.client, "reader", ["viewer"])
 
@@ -176,7 +176,7 @@ async def test_a_summary_is_listed_only_for_those_who_may_read_what_it_covers(no
 async def test_a_missing_report_and_a_late_one_fail_their_attempt(node):
     missing = await node.run({"kind": "shop/weakly", "namespace": "shop"})
     assert (missing.outcome, "shop/weakly" in missing.error) == (AttemptOutcome.FAILED, True)
-    node.door.export()  # nothing more is exported, so a report waits
+    node.api_node.export()  # nothing more is exported, so a report waits
     cancelled = await node.start({"kind": "weekly"}, timeout="1s")
     wait_for(lambda: node.worker.in_flight == 1)
     node.worker.cancel(cancelled)
@@ -188,7 +188,7 @@ async def test_a_missing_report_and_a_late_one_fail_their_attempt(node):
 @pytest.mark.slow
 async def test_a_report_has_the_runs_that_were_recorded_just_before_it(node):
     await node.post("queries", {"name": "failed", "namespace": "shop", "sql": FAILED})
-    ended = rfc3339(node.door.clock.now_us() - 1)
+    ended = rfc3339(node.api_node.clock.now_us() - 1)
     run = {"namespace": "shop", "job_name": "a", "status": "failed", "completed_at": ended}
     for count in (3, 4, 5):
         await node.post("history/import", {"label": f"new-{count}", "executions": [run]})
@@ -196,10 +196,12 @@ async def test_a_report_has_the_runs_that_were_recorded_just_before_it(node):
         assert record_of(result.response).summary == f"Failed: {count} rows."
 
 
-async def test_a_week_has_whole_days_across_a_clock_change(door):
+async def test_a_week_has_whole_days_across_a_clock_change(api_node):
     fire = from_datetime(datetime.fromisoformat("2027-03-29T07:00:00+02:00"))
     order = ReportOrder(kind="weekly", channel="boss")
-    week = parameters_of(order, "Europe/Berlin", fire, find_definition(door.store.view, "weekly"))
+    week = parameters_of(
+        order, "Europe/Berlin", fire, find_definition(api_node.store.view, "weekly")
+    )
     assert [*map(rfc3339, (week.previous_us, week.since_us, week.until_us))] == [
         *("2027-03-14T23:00:00Z", "2027-03-21T23:00:00Z", "2027-03-28T22:00:00Z")
     ]

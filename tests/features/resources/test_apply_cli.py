@@ -50,7 +50,7 @@ def stored(run):
 @pytest.mark.slow
 async def test_an_export_of_every_kind_applies_to_an_empty_node(run, served, tmp_path):
     async with httpx.AsyncClient(base_url=served.url) as client:
-        data = Data(served.door, client, tmp_path, TARGET)
+        data = Data(served.api_node, client, tmp_path, TARGET)
         await data.fill([f"$resource:{kind}" for kind in PLURALS if kind not in SAMPLES])
         for kind, samples in SAMPLES.items():
             documents = await data.fill([sample | {"kind": kind} for sample in samples])
@@ -75,7 +75,7 @@ async def test_an_export_of_every_kind_applies_to_an_empty_node(run, served, tmp
             return CliRunner().invoke(app, [*words, "--url", empty.url])
 
         async with httpx.AsyncClient(base_url=empty.url) as client:
-            await Data(empty.door, client, tmp_path, TARGET).module()
+            await Data(empty.api_node, client, tmp_path, TARGET).module()
         assert "is redacted" in on_empty("apply", "-f", str(setup)).stderr
         assert stored(on_empty) == []
         applied = on_empty("apply", "-f", str(setup), "--secrets", str(secrets))

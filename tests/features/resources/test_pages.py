@@ -72,7 +72,7 @@ def test_a_secret_is_saved_and_never_in_the_text(
     field(at, "text_input", "Value").set_value("s3cret").run(timeout=30)
     assert "value: '***'" in field(at, "text_area", "YAML").value
     press(at, "Save")
-    assert module_node.door.opener.secret("default/slack").value == "s3cret"
+    assert module_node.api_node.opener.secret("default/slack").value == "s3cret"
 
 
 def test_optional_fields_are_collapsed_and_enumerations_are_lists(module_pages: Pages) -> None:
@@ -128,7 +128,7 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
     module_pages: Pages, module_node: ServedNode, rota: str
 ) -> None:
     robot = Draft(kind="robot", namespace="default", name="r2", body={})
-    module_node.door.store.apply(ApplyResources(save=(robot,)))
+    module_node.api_node.store.apply(ApplyResources(save=(robot,)))
     at = module_pages.open("resources.resources", kind="Rotas")
     assert f"default/{rota}" in table_of(at, "resources_table")["Name"]
     assert "robot (1)" in unescaped_texts(at)

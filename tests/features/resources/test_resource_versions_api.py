@@ -12,7 +12,7 @@ from engine.core.clock import SystemClock
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.incidents import incident
 
 CHANNEL = {"name": "ops", "address": "http://127.0.0.1:9/s3cret"}
@@ -23,8 +23,8 @@ WEEK = "/api/v1/rotas/week"
 @pytest.fixture
 async def pair(tmp_path):
     """A node on the system clock, which `now()` reads in SQL."""
-    async with scratch_door(tmp_path, clock=SystemClock()) as (door, client):
-        yield door, client
+    async with scratch_api_node(tmp_path, clock=SystemClock()) as (api_node, client):
+        yield api_node, client
 
 
 async def expect_ok(request: Any) -> Any:
@@ -70,7 +70,7 @@ async def test_rollback_restores_earlier_versions_and_deleted_resources(
 
 
 async def test_rollback_leaves_secret_values_unchanged(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     path = "/api/v1/secrets/slack"
     await expect_ok(client.post("/api/v1/secrets", json={"name": "slack", "value": "first"}))
@@ -81,7 +81,7 @@ async def test_rollback_leaves_secret_values_unchanged(
     await expect_ok(client.patch(path, json={"description": "the chat"}))
     back = await expect_ok(client.post(f"{path}/-/rollback/1"))
     assert (back["kept"], back["resource"]["description"]) == (["value"], "")
-    with door.history.cursor() as db:
+    with api_node.history.cursor() as db:
         rows = str(db.execute("SELECT * FROM resource_versions").fetchall())
     assert "***" in rows
     assert "first" not in rows
@@ -92,35 +92,35 @@ async def test_rollback_leaves_secret_values_unchanged(
 
 
 async def test_an_unknown_kind_from_a_newer_node_is_tolerated(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await expect_ok(client.post("/api/v1/channels", json=CHANNEL))
     refs = ("channel/default/ops",)
     robot = Draft(kind="robot", namespace="default", name="r2", body={"arms": 2}, refs=refs)
-    door.store.apply(ApplyResources(save=(robot,)))
+    api_node.store.apply(ApplyResources(save=(robot,)))
     kinds = await expect_ok(client.get("/api/v1/kinds"))
     assert kinds["unknown"] == [{"name": "robot", "total": 1}]
     assert {kind["name"]: kind["total"] for kind in kinds["kinds"]}["channel"] == 1
     assert (await expect_ok(client.get("/api/v1/channels/ops")))["used_by"] == ["robot/default/r2"]
-    assert door.history.wait_for(door.store.index, 60)
-    with door.history.cursor() as db:
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    with api_node.history.cursor() as db:
         row = db.execute("SELECT config FROM resource_versions WHERE kind = 'robot'").fetchone()
     assert '"arms":2' in str(row)
 
 
 async def test_a_built_in_query_lists_notifications_and_acknowledgements(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    now = door.clock.now_us()
+    now = api_node.clock.now_us()
     begun = incident(opened_us=now, last_us=now)
     sent = begun.message("channel/default/ops", NotificationReason.OPENED, now)
     sent = structs.replace(sent, due_us=None, delivered_us=now, attempts=1)
     for record in (begun, structs.replace(begun, messages=(sent,))):
-        door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(record,)))
+        api_node.store.apply(RecordIncidents(epoch=api_node.store.view.epoch, incidents=(record,)))
     path = f"/api/v1/incidents/{begun.id}/acknowledge"
     await expect_ok(client.post(path, headers={"X-Chronos-Actor": "ann"}))
-    assert door.history.wait_for(door.store.index, 60)
-    door.export()
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    api_node.export()
     query = await expect_ok(client.get("/api/v1/queries/who-was-told"))
     body = {"sql": query["sql"], "parameters": {"hours": {"type": "integer", "value": 24}}}
     result = await expect_ok(client.post("/api/v1/sql", json=body))

@@ -13,7 +13,7 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
 from tests.features.executions.test_api import JOB, trigger
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 
 async def search_results(
@@ -52,12 +52,12 @@ async def test_pages_templates_and_actions_are_found(client: httpx.AsyncClient) 
 
 @pytest.mark.slow
 async def test_a_run_is_found_by_its_id_and_failures_by_their_job(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json={**JOB, "retry_policy": {"max_attempts": 1}})
     identity = await trigger(client)
-    door.begin(identity)
-    door.finish(identity, AttemptOutcome.FAILED)
+    api_node.begin(identity)
+    api_node.finish(identity, AttemptOutcome.FAILED)
     await client.get(f"/api/v1/executions/{identity}")
     for query in (identity, identity[:12], "nightly failed"):
         assert identity in {
@@ -66,11 +66,11 @@ async def test_a_run_is_found_by_its_id_and_failures_by_their_job(
 
 
 async def test_an_anomaly_is_found_by_its_text_and_its_job(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     anomaly = replace(make_finding(), job_id=job["id"], detector="shared_failure")
-    door.store.apply(RecordFindings(findings=(anomaly,)))
+    api_node.store.apply(RecordFindings(findings=(anomaly,)))
     for query in ("shared failure", "nightly finding"):
         (match,) = [
             result for result in await search_results(client, query) if result["kind"] == "finding"
@@ -127,13 +127,13 @@ async def test_pages_are_read_by_their_former_names(client: httpx.AsyncClient) -
 
 @pytest.mark.slow
 async def test_runs_are_found_by_their_job_description(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     document = {**JOB, "description": "Copies the orders.", "retry_policy": {"max_attempts": 1}}
     await client.post("/api/v1/jobs", json=document)
     identity = await trigger(client)
-    door.begin(identity)
-    door.finish(identity, AttemptOutcome.FAILED)
+    api_node.begin(identity)
+    api_node.finish(identity, AttemptOutcome.FAILED)
     await client.get(f"/api/v1/executions/{identity}")
     runs = [
         result
@@ -146,7 +146,7 @@ async def test_runs_are_found_by_their_job_description(
 
 @pytest.mark.slow
 async def test_runs_are_found_by_their_error_and_only_for_the_named_job(
-    client: httpx.AsyncClient, door: Door
+    client: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     errors = {
         "ledger-sync": "Disk full on /srv",
@@ -162,7 +162,7 @@ async def test_runs_are_found_by_their_error_and_only_for_the_named_job(
         for day in (1, 2, 3)
     ]
     await client.post("/api/v1/history/import", json={"label": "old", "executions": runs})
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     for query, job in (
         ("failed runs of ledger-sync", "ledger-sync"),
         ("disk full", "ledger-sync"),
@@ -176,7 +176,9 @@ async def test_runs_are_found_by_their_error_and_only_for_the_named_job(
 
 
 @pytest.mark.slow
-async def test_search_reports_what_it_leaves_out(client: httpx.AsyncClient, door: Door) -> None:
+async def test_search_reports_what_it_leaves_out(
+    client: httpx.AsyncClient, api_node: ApiNode
+) -> None:
     async def search(query: str, **params: Any) -> Any:
         return (await client.get("/api/v1/search", params={"q": query, **params})).json()["data"]
 
@@ -185,7 +187,7 @@ async def test_search_reports_what_it_leaves_out(client: httpx.AsyncClient, door
     run = {"job_name": "ledger-a", "status": "failed", "error": "ZebraError"}
     runs = [run | {"completed_at": f"2025-01-{day:02}T00:00:00Z"} for day in range(1, 26)]
     await client.post("/api/v1/history/import", json={"label": "old", "executions": runs})
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     for query, shown in (("ZebraError", 3), ("ZebraError kind:run", 20), ("runs of ledger-a", 20)):
         data = await search(query)
         assert (len(data["results"]), data["total"], data["truncated"]) == (shown, 25, True)

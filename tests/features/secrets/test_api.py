@@ -9,7 +9,7 @@ import httpx
 from app.writes.resources import open_secret
 from engine.guard.need import target_needs
 from engine.model.credentials.references import resolve_webhook_secrets
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.jobs import spec
 
 SECRETS = "/api/v1/secrets"
@@ -24,12 +24,12 @@ JOB = {
 }
 
 
-def value(door: Door, name: str = "default/slack") -> str:
-    return open_secret(door.store.view, door.keyring, name).value
+def value(api_node: ApiNode, name: str = "default/slack") -> str:
+    return open_secret(api_node.store.view, api_node.keyring, name).value
 
 
 async def test_a_secret_is_stored_encrypted_and_redacted(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     created = await client.post(SECRETS, json=SLACK)
     assert created.status_code == 201, created.text
@@ -38,21 +38,21 @@ async def test_a_secret_is_stored_encrypted_and_redacted(
     assert (secret["value"], secret["description"], secret["version"]) == ("***", "the chat", 1)
     listed = (await client.get(SECRETS)).json()["data"]
     assert listed == {"secrets": [secret], "total": 1}
-    assert value(door) == "xoxb-s3cret"
-    assert "s3cret" not in door.replica.state_bytes().decode()
+    assert value(api_node) == "xoxb-s3cret"
+    assert "s3cret" not in api_node.replica.state_bytes().decode()
     assert (await client.post(SECRETS, json=SLACK)).status_code == 409
 
 
 async def test_writing_back_a_redacted_value_keeps_the_secret(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     secret = (await client.post(SECRETS, json=SLACK)).json()["data"]
     path = f"{SECRETS}/slack"
     edited = await client.put(path, json=secret | {"description": "else"})
     assert edited.json()["data"]["version"] == 2, edited.text
-    assert value(door) == "xoxb-s3cret"
+    assert value(api_node) == "xoxb-s3cret"
     await client.patch(path, json={"value": "new"})
-    assert value(door) == "new"
+    assert value(api_node) == "new"
     again = await client.patch(path, json={"value": "new"})
     assert again.json()["data"]["version"] == 3
     stale = await client.put(path, json=secret, headers={"If-Match": '"1"'})
@@ -81,7 +81,7 @@ async def test_each_validation_error_names_its_field(client: httpx.AsyncClient) 
 
 
 async def test_inline_secrets_are_extracted_from_jobs(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     webhook = {
         "url": "http://127.0.0.1:9/?token=t%2B1&day=1",
@@ -90,19 +90,19 @@ async def test_inline_secrets_are_extracted_from_jobs(
         "auth": {"type": "bearer", "token": "k1"},
     }
     await client.post("/api/v1/jobs", json=JOB | {"webhook": webhook})
-    before = door.store.view.job("default/a")
+    before = api_node.store.view.job("default/a")
     path = f"{SECRETS}/-/move"
     would = (await client.post(path, json={}, params={"dry_run": True})).json()["data"]
-    assert door.store.view.job("default/a") == before
+    assert api_node.store.view.job("default/a") == before
     moved = await client.post(path, json={"jobs": ["default/a"]})
     assert moved.json()["data"] == would, moved.text
     assert [item["secret"] for item in would["moved"]] == [
         *("a-token", "a-token-2", "a-token", "a-password"),
     ]
-    job = door.store.view.job("default/a")
+    job = api_node.store.view.job("default/a")
     assert before is not None
     assert job is not None
-    values = {name: value(door, name) for name in job.spec.secrets}
+    values = {name: value(api_node, name) for name in job.spec.secrets}
     sent = resolve_webhook_secrets(job.spec.webhook, "default", values)
     assert sent == before.spec.webhook
     assert (await client.post(path, json={})).json()["data"] == {"moved": [], "more": False}
@@ -153,13 +153,13 @@ async def test_a_secret_is_sent_only_to_its_allowed_hosts(client: httpx.AsyncCli
 
 
 async def test_a_replay_cannot_send_a_secret_to_another_host(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await client.post(SECRETS, json=SLACK | {"hosts": ["127.0.0.1"]})
     await client.post("/api/v1/jobs", json=JOB)
     run = (await client.post("/api/v1/jobs/default/a/trigger")).json()["data"]["id"]
-    door.begin(run)
-    door.finish(run)
+    api_node.begin(run)
+    api_node.finish(run)
     path = f"/api/v1/jobs/default/a/executions/{run}/replay"
     changed = await client.post(path, json={"change": {"url": "http://home.test/"}})
     assert changed.status_code == 409, changed.text

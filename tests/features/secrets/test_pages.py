@@ -24,7 +24,7 @@ def clouds() -> Iterator[Clouds]:
 def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
     module_node: ServedNode, module_pages: Pages
 ) -> None:
-    door, client = module_node.door, module_pages.client
+    api_node, client = module_node.api_node, module_pages.client
     client.secrets.create(
         {"name": "slack", "value": "old", "description": "chat", "hosts": ["chat.test"]}
     )
@@ -33,10 +33,10 @@ def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
     assert not press(at, "Save").error
     saved = client.secrets.read("slack")
     assert (saved["description"], saved["hosts"]) == ("chat", ["chat.test"])
-    assert open_secret(door.store.view, door.keyring, "default/slack").value == "old"
+    assert open_secret(api_node.store.view, api_node.keyring, "default/slack").value == "old"
     field(at, "New value").set_value("new")
     press(at, "Save")
-    assert open_secret(door.store.view, door.keyring, "default/slack").value == "new"
+    assert open_secret(api_node.store.view, api_node.keyring, "default/slack").value == "new"
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from app.writes.resources import open_vault
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.servers.clouds import Clouds
 
 VAULTS, JOBS = "/api/v1/vaults", "/api/v1/jobs"
@@ -35,7 +35,7 @@ async def reason(client: httpx.AsyncClient, document: Any, path: str = JOBS) -> 
 
 
 async def test_jobs_reference_vault_secrets_within_allowed_namespaces_and_hosts(
-    door: Door, client: httpx.AsyncClient, clouds: Clouds
+    api_node: ApiNode, client: httpx.AsyncClient, clouds: Clouds
 ) -> None:
     assert await reason(client, job()) == "there is no vault k8s"
     vault = {"name": "k8s", "provider": "kubernetes", "url": clouds.url}
@@ -43,8 +43,8 @@ async def test_jobs_reference_vault_secrets_within_allowed_namespaces_and_hosts(
     created = await client.post(VAULTS, json=vault)
     assert created.status_code == 201, created.text
     assert created.json()["data"]["password"] == "***"
-    assert "canary" not in door.replica.state_bytes().decode()
-    opened = open_vault(door.store.view, door.keyring, "k8s")
+    assert "canary" not in api_node.replica.state_bytes().decode()
+    opened = open_vault(api_node.store.view, api_node.keyring, "k8s")
     assert (opened.access.password, opened.namespaces) == ("canary-token", ("etl",))
 
     assert await reason(client, job()) == "the vault k8s is not for jobs of the namespace default"

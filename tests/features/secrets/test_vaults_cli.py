@@ -5,20 +5,20 @@ from __future__ import annotations
 import pytest
 
 from app.writes.resources import open_vault
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 from tests.kit.servers.clouds import Clouds
 
 
 @pytest.mark.slow
-def test_a_vault_is_created_updated_and_tested(run: Run, served_door: Door) -> None:
+def test_a_vault_is_created_updated_and_tested(run: Run, served_api_node: ApiNode) -> None:
     clouds = Clouds()
     try:
         options = ("--provider", "kubernetes", "--url", clouds.url, "--namespace", "etl")
         created = run("vault", "set", "k8s", *options, "--password", stdin=f"{clouds.token()}\n")
         assert created.output == "k8s saved; try it: chronosctl config vault test k8s\n"
         assert run("vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
-        vault = open_vault(served_door.store.view, served_door.keyring, "k8s")
+        vault = open_vault(served_api_node.store.view, served_api_node.keyring, "k8s")
         assert (vault.namespaces, vault.keep_us) == ((), 0)
         assert vault.access.password in clouds.tokens
         assert "login succeeded" in run("vault", "test").output

@@ -10,7 +10,7 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.history.export import exporter
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 JOB = {"name": "live", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
@@ -18,8 +18,8 @@ JOB = {"name": "live", "schedule": "@daily", "webhook": {"url": "http://127.0.0.
 @pytest.fixture
 async def pair(tmp_path):
     """A node on the system clock, which `current_date` reads."""
-    async with scratch_door(tmp_path, clock=SystemClock()) as (door, client):
-        yield door, client
+    async with scratch_api_node(tmp_path, clock=SystemClock()) as (api_node, client):
+        yield api_node, client
 
 
 @pytest.fixture(autouse=True)
@@ -40,10 +40,10 @@ async def import_runs(client: httpx.AsyncClient, *ends: datetime) -> None:
     await post(client, "history/import", {"label": "old", "executions": runs})
 
 
-async def finish_run(door: Door, client: httpx.AsyncClient, job_id: str) -> None:
+async def finish_run(api_node: ApiNode, client: httpx.AsyncClient, job_id: str) -> None:
     run = await post(client, f"jobs/{job_id}/trigger", {})
-    door.begin(run["id"])
-    door.finish(run["id"])
+    api_node.begin(run["id"])
+    api_node.finish(run["id"])
 
 
 async def test_a_query_sees_the_rows_of_an_acknowledged_import(client: httpx.AsyncClient) -> None:
@@ -54,10 +54,10 @@ async def test_a_query_sees_the_rows_of_an_acknowledged_import(client: httpx.Asy
 
 
 async def test_a_query_fails_if_an_import_cannot_be_exported(
-    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    door.history.open()
-    monkeypatch.setattr(door.history._exporter, "run_once", lambda: 0)
+    api_node.history.open()
+    monkeypatch.setattr(api_node.history._exporter, "run_once", lambda: 0)
     monkeypatch.setattr("app.features.sql.freshness.EXPORT_WAIT_S", 0.05)
     await import_runs(client, datetime(2026, 1, 1, tzinfo=UTC))
     response = await client.post("/api/v1/sql", json={"sql": "SELECT count(*) FROM executions"})
@@ -66,19 +66,19 @@ async def test_a_query_fails_if_an_import_cannot_be_exported(
 
 @pytest.mark.slow
 async def test_the_day_of_an_imported_run_is_the_day_on_which_it_ended(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = await post(client, "jobs", JOB)
 
     async def rows(sql: str) -> list[list[Any]]:
         return (await post(client, "sql?consistency=linearizable", {"sql": sql}))["rows"]
 
-    await finish_run(door, client, job["id"])
+    await finish_run(api_node, client, job["id"])
     assert await rows("SELECT count(*) FROM executions") == [[1]]
-    now = datetime.fromtimestamp(door.clock.now_us() / 1e6, UTC)
+    now = datetime.fromtimestamp(api_node.clock.now_us() / 1e6, UTC)
     await import_runs(client, now - timedelta(days=100), now - timedelta(days=3))
     assert await rows("SELECT count(*) FROM executions WHERE d >= current_date - 7") == [[2]]
-    await finish_run(door, client, job["id"])
+    await finish_run(api_node, client, job["id"])
     assert await rows("SELECT job_name, d = completed_at::DATE FROM executions") == [
         [name, True] for name in ("live", "old", "old", "live")
     ]

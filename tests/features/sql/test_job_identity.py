@@ -18,7 +18,7 @@ PER_JOB = {
 
 
 @pytest.fixture
-async def post(door, client):
+async def post(api_node, client):
     """Calls a node with two jobs named `backup`, one of them recreated, and a renamed job."""
 
     async def post(path, document):
@@ -27,7 +27,7 @@ async def post(door, client):
         return response.json()["data"]
 
     async def add_runs(job_id, hours_ago):
-        ends = [rfc3339(door.clock.now_us() - hours * HOUR_US) for hours in hours_ago]
+        ends = [rfc3339(api_node.clock.now_us() - hours * HOUR_US) for hours in hours_ago]
         runs = [
             {"job_id": job_id, "status": STATUSES[-hours], "started_at": at, "completed_at": at}
             for hours, at in zip(hours_ago, ends, strict=True)
@@ -44,9 +44,9 @@ async def post(door, client):
             await client.delete(f"/api/v1/jobs/{job_id}")
             job_id = (await post("jobs", {"namespace": namespace, "name": name} | target))["id"]
         await add_runs(job_id, (1,))
-    assert door.history.wait_for(door.store.index, 60)
-    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
-    door.export()
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    api_node.history.set_jobs_source(CurrentJobs(api_node.store.view, api_node.clock))
+    api_node.export()
     return post
 
 
@@ -59,8 +59,8 @@ def full_name(row):
     return row.get("job") or f"{row.get('namespace')}/{row['job_name']}"
 
 
-async def test_every_built_in_query_identifies_jobs(post, door):
-    now_us = door.clock.now_us()
+async def test_every_built_in_query_identifies_jobs(post, api_node):
+    now_us = api_node.clock.now_us()
     periods = {"since": rfc3339(now_us - 24 * HOUR_US), "until": rfc3339(now_us)}
     periods |= {"days": 10_000, "hours": 240_000}
     for name in sorted(built_in_names()):

@@ -63,8 +63,8 @@ def download(served: ServedNode, form: str, query: dict[str, Any]) -> Any:
 
 
 def wait_until_idle(served: ServedNode) -> None:
-    wait_for(lambda: not served.door.sandbox.running(), 30, what="the query has ended")
-    assert not [*(served.door.history.export_dir / SNAPSHOTS).iterdir()]
+    wait_for(lambda: not served.api_node.sandbox.running(), 30, what="the query has ended")
+    assert not [*(served.api_node.history.export_dir / SNAPSHOTS).iterdir()]
 
 
 @pytest.mark.parametrize("form", sampled(MEDIA, quick=2))
@@ -194,7 +194,7 @@ def test_a_disconnect_ends_the_query(served: ServedNode, chronos: Client) -> Non
     with socket.create_connection(served.socket.getsockname()) as connection:
         head = "POST /api/v1/sql HTTP/1.1\r\nHost: localhost\r\nAccept: text/csv\r\n"
         connection.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
-        wait_for(served.door.sandbox.running, what="the query runs, without a first row")
+        wait_for(served.api_node.sandbox.running, what="the query runs, without a first row")
     wait_until_idle(served)
 
 

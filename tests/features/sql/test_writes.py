@@ -8,16 +8,16 @@ from engine.model.saved_query import SavedQuery
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.queries import SaveQuery
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.api_node import open_api_node
 
 URL = "/api/v1/queries/mine"
 
 
 @pytest.fixture
-def earlier(door):
+def earlier(api_node):
     """A query of 0.1.2 at version 3."""
     for number in (1, 2, 3):
-        door.store.apply(SaveQuery(query=SavedQuery(name="mine", sql=f"SELECT {number}")))
+        api_node.store.apply(SaveQuery(query=SavedQuery(name="mine", sql=f"SELECT {number}")))
 
 
 async def edit(client, version, **fields):
@@ -27,16 +27,16 @@ async def edit(client, version, **fields):
 
 
 @pytest.mark.parametrize("is_upgrading", [False, True])
-async def test_an_earlier_query_continues_its_versions(door, client, earlier, is_upgrading):
+async def test_an_earlier_query_continues_its_versions(api_node, client, earlier, is_upgrading):
     if is_upgrading:
         addresses = {"raft_address": "127.0.0.1:1", "http_address": "127.0.0.1:2"}
-        door.store.apply(RegisterNode(node="old", version="0.1.2", level=4, **addresses))
+        api_node.store.apply(RegisterNode(node="old", version="0.1.2", level=4, **addresses))
     assert await edit(client, 3, sql="SELECT 3") == 3
     assert await edit(client, 3, sql="SELECT $n", parameters=[{"name": "n", "default": 4}]) == 4
     assert (await client.post(f"{URL}/run", json={})).json()["data"]["rows"] == [[4]]
     assert await edit(client, 1, sql="SELECT 'stale'") == "CONFLICT"
     assert await edit(client, 4, sql="SELECT 5", namespace="web") == 5
-    assert bool(door.store.view.saved_query("mine")) == is_upgrading  # what older nodes serve
+    assert bool(api_node.store.view.saved_query("mine")) == is_upgrading  # what older nodes serve
 
 
 async def test_an_applied_query_continues_the_versions_of_an_earlier_one(client, earlier):
@@ -46,8 +46,8 @@ async def test_an_applied_query_continues_the_versions_of_an_earlier_one(client,
 
 
 async def test_moving_a_query_needs_the_permission_to_update_in_both_namespaces(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        door.store.apply(SaveQuery(query=SavedQuery(name="mine", sql="SELECT 1")))
+    async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        api_node.store.apply(SaveQuery(query=SavedQuery(name="mine", sql="SELECT 1")))
         role = {"name": "editor", "permissions": ["execution:read", "query:update"]}
         assert (await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))).is_success
         outsider = await issue_key(client, "eve", ["editor"], "web")
@@ -71,9 +71,9 @@ def test_saving_replaces_the_query_of_that_name_in_any_namespace(run, fields):
 
 @pytest.mark.parametrize("is_earlier", [False, True])
 @pytest.mark.parametrize("user", ["report_definitions", "jobs"])
-async def test_a_query_in_use_is_neither_deleted_nor_moved(door, client, user, is_earlier):
+async def test_a_query_in_use_is_neither_deleted_nor_moved(api_node, client, user, is_earlier):
     if is_earlier:
-        door.store.apply(SaveQuery(query=SavedQuery(name="mine", sql="SELECT 1")))
+        api_node.store.apply(SaveQuery(query=SavedQuery(name="mine", sql="SELECT 1")))
     else:
         await client.post("/api/v1/queries", json={"name": "mine", "sql": "SELECT 1"})
     job = {"schedule": "@daily", "dispatch": {"type": "report", "report": {"kind": "default/mine"}}}

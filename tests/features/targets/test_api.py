@@ -13,31 +13,31 @@ from engine.model.circuit import Circuit
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 USAGE = "/api/v1/targets/-/usage"
 ROOT = bearer(ADMIN)
-Pair = tuple[Door, httpx.AsyncClient]
+Pair = tuple[ApiNode, httpx.AsyncClient]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
 async def run(pair: Pair, place: str, host: str, outcome: AttemptOutcome) -> dict[str, Any]:
     """Create a job, finish one run, and return a second run that is still pending."""
-    door, client = pair
+    api_node, client = pair
     job = {"name": "a", "namespace": place, "schedule": "@daily", "concurrency": "allow"}
     job["webhook"] = {"url": f"http://{host}/run"}
     job["retry_policy"] = {"max_attempts": 1}
     created = (await client.post("/api/v1/jobs", json=job, headers=ROOT)).json()["data"]
     path = f"/api/v1/jobs/{created['id']}/trigger"
     first, second = [(await client.post(path, headers=ROOT)).json()["data"] for _ in range(2)]
-    door.begin(first["id"])
-    door.finish(first["id"], outcome)
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.begin(first["id"])
+    api_node.finish(first["id"], outcome)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     return second
 
 
@@ -65,7 +65,7 @@ async def test_a_target_is_visible_to_callers_whose_jobs_use_it(pair: Pair) -> N
 async def test_switching_a_circuit_needs_cluster_wide_permission_and_a_known_target(
     pair: Pair,
 ) -> None:
-    door, client = pair
+    api_node, client = pair
     await run(pair, "red", "red.example", AttemptOutcome.SUCCESS)
     body = {"target": "http://Red.Example/run"}
     operator = await issue_key(client, "red", ["operator"], "red")
@@ -76,7 +76,7 @@ async def test_switching_a_circuit_needs_cluster_wide_permission_and_a_known_tar
     response = await client.post("/api/v1/targets/-/open", json=wrong, headers=ROOT)
     assert (response.status_code, "perhaps red.example:80" in response.text) == (404, True)
     circuit = Circuit(target="red.example:80", is_open=True, reason="", is_tried=True)
-    door.store.apply(RecordTargets(epoch=door.store.view.epoch, opened=(circuit,)))
+    api_node.store.apply(RecordTargets(epoch=api_node.store.view.epoch, opened=(circuit,)))
     (usage,) = (await client.get(USAGE, headers=ROOT, params=body)).json()["data"]["targets"]
     assert (usage["target"], usage["state"]) == ("red.example:80", "half-open")
     late = body | {"until": "2020-01-01T00:00:00Z"}
@@ -84,13 +84,13 @@ async def test_switching_a_circuit_needs_cluster_wide_permission_and_a_known_tar
 
 
 async def test_a_run_reports_which_target_it_waits_for(pair: Pair) -> None:
-    door, client = pair
+    api_node, client = pair
     waiting = await run(pair, "red", "red.example", AttemptOutcome.SUCCESS)
-    door.begin(waiting["id"])
-    begun = door.store.view.execution(waiting["id"]).attempt_started_us
+    api_node.begin(waiting["id"])
+    begun = api_node.store.view.execution(waiting["id"]).attempt_started_us
     reason, until = "red.example:80 to recover: 9 of 10 calls failed", begun + 3_600_000_000
     deferred = PutOff(waiting["id"], 1, begun, "red.example:80", reason, until)
-    door.store.apply(PutOffAttempts(epoch=door.store.view.epoch, attempts=(deferred,)))
+    api_node.store.apply(PutOffAttempts(epoch=api_node.store.view.epoch, attempts=(deferred,)))
     execution = (await client.get(f"/api/v1/executions/{waiting['id']}", headers=ROOT)).json()[
         "data"
     ]

@@ -7,16 +7,16 @@ from pathlib import Path
 import pytest
 
 from app.writes.resources import open_connection
+from tests.kit.api_node import ApiNode
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
-from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 
 JOB = "{name: a, schedule: '@daily', dispatch: {type: nats, nats: {connection: mq, subject: a.b}}}"
 
 
 def test_a_connection_is_created_updated_tested_and_used_by_a_job(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     certificate, key = Authority(tmp_path).issue("client")
     url = f"nats://127.0.0.1:{free_ports(1)[0]}"
@@ -24,7 +24,7 @@ def test_a_connection_is_created_updated_tested_and_used_by_a_job(
     created = run("connection", "set", "mq", "--url", url, "--password", *files, stdin="s3cret\n")
     assert created.output.startswith("default/mq saved")
     assert run("connection", "set", "mq", "--username", "ann").exit_code == 0
-    server = open_connection(served_door.store.view, served_door.keyring, "default/mq")
+    server = open_connection(served_api_node.store.view, served_api_node.keyring, "default/mq")
     assert (server.url, server.username, server.password) == (url, "ann", "s3cret")
     assert server.private_key == key.read_text()
     listed = run("connection", "list").output
@@ -55,7 +55,7 @@ def test_a_crontab_is_imported_to_run_over_an_ssh_connection(run: Run, tmp_path:
 
 
 def test_each_field_of_a_connection_is_an_option(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     authority = Authority(tmp_path)
     (tmp_path / "api.pb").write_bytes(b"\x0a\x00\xff")
@@ -74,13 +74,13 @@ def test_each_field_of_a_connection_is_an_option(
     files = ("--ca", str(authority.file), "--descriptors", str(tmp_path / "api.pb"))
     created = run("connection", "set", "billing", *options, "--password", *files, stdin="s3cret\n")
     assert created.exit_code == 0, created.stderr
-    server = open_connection(served_door.store.view, served_door.keyring, "default/billing")
+    server = open_connection(served_api_node.store.view, served_api_node.keyring, "default/billing")
     assert fields == {name: getattr(server, name) for name in fields}
     assert (server.password, server.descriptors) == ("s3cret", "CgD/")
     assert server.ca == authority.file.read_text()
 
     assert run("connection", "set", "billing", "--ca", "", "--scope", "").exit_code == 0
-    server = open_connection(served_door.store.view, served_door.keyring, "default/billing")
+    server = open_connection(served_api_node.store.view, served_api_node.keyring, "default/billing")
     assert (server.ca, server.scope, server.tenant) == ("", "", "t1")
     refused = run("connection", "set", "billing", "--auth", "oath")
     assert refused.exit_code == 1

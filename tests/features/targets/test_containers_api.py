@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 ENGINE = {"name": "docker-1", "namespace": "mine", "url": "docker://127.0.0.1:2376"}
 
@@ -18,7 +18,7 @@ def job(name: str, **options: Any) -> dict[str, Any]:
 
 
 async def test_container_options_that_expose_the_host_need_command_run(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         created = await client.post("/api/v1/connections", json=ENGINE, headers=bearer(ADMIN))
         assert created.status_code == 201, created.text
         operator = await issue_key(client, "dev", ["operator"], "mine")
@@ -36,9 +36,9 @@ async def test_container_options_that_expose_the_host_need_command_run(tmp_path:
         assert created.status_code == 201, created.text
         path = f"/api/v1/jobs/{created.json()['data']['id']}/trigger"
         run = (await client.post(path, headers=operator)).json()["data"]["id"]
-        door.begin(run)
-        door.finish(run)
-        assert door.history.wait_for(door.store.view.applied_index, 60)
+        api_node.begin(run)
+        api_node.finish(run)
+        assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
         path = f"/api/v1/executions/{run}/replay"
         for options, status in ((folders, 403), ({"command": "date"}, 200)):
             change = {"change": {"options": options}}

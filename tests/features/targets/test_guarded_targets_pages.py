@@ -16,7 +16,7 @@ from tests.kit.tables import tables_of
 def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages: Pages) -> None:
     at = pages.open("targets.targets")
     assert "No endpoint was called recently" in texts(at)
-    client, store, target = pages.client, served.door.store, served.url.removeprefix("http://")
+    client, store, target = pages.client, served.api_node.store, served.url.removeprefix("http://")
     client.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": served.url}})
     circuit = Circuit(target=target, is_open=True, reason="9 of 10 calls failed", is_tried=True)
     store.apply(RecordTargets(epoch=store.view.epoch, opened=(circuit,)))

@@ -129,13 +129,13 @@ def test_a_heartbeat_is_edited_in_the_same_form(module_pages: Pages) -> None:
 def test_a_message_shows_its_response_and_is_replayed_with_another_body(
     module_node: ServedNode, module_pages: Pages
 ) -> None:
-    client, door = module_pages.client, module_node.door
+    client, api_node = module_pages.client, module_node.api_node
     job = {"name": "message", "schedule": "@daily"}
     nats = {"connection": "broker", "subject": "orders", "body": "one\ntwo"}
     job_id = client.jobs.create(job | {"dispatch": {"type": "nats", "nats": nats}})["id"]
     run = client.jobs.trigger(job_id)["id"]
-    door.begin(run)
-    now = door.store.now_us()
+    api_node.begin(run)
+    now = api_node.store.now_us()
     result = AttemptResult(
         execution_id=run,
         attempt=1,
@@ -144,8 +144,8 @@ def test_a_message_shows_its_response_and_is_replayed_with_another_body(
         finished_us=now + 1500,
         trace='[["response",1000,{"stream":"JOBS"}]]',
     )
-    door.store.apply(RecordExecutions(results=(result,)))
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.store.apply(RecordExecutions(results=(result,)))
+    assert api_node.history.wait_for(api_node.store.index, 60)
     at = module_pages.open("executions.execution", id=run)
     assert "stream JOBS" in texts(at)
     assert "HTTP" not in next(block.value for block in at.markdown if "Attempt 1" in block.value)

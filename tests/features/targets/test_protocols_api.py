@@ -9,8 +9,8 @@ import httpx
 import pytest
 
 from engine.model.targets import PROTOCOLS
+from tests.kit.api_node import ApiNode
 from tests.kit.cluster import free_ports
-from tests.kit.door import Door
 from tests.kit.servers import Server
 from tests.kit.servers.nats import nats_server
 from tests.kit.sizes import sampled
@@ -91,7 +91,7 @@ async def test_a_connection_in_use_lists_its_jobs_and_cannot_be_deleted(
 
 
 async def test_a_message_is_shown_redacted_and_replayed_with_changes(
-    client: httpx.AsyncClient, door: Door
+    client: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     await connect(client, "nats://127.0.0.1:4222")
     job = await data(await create(client))
@@ -104,9 +104,9 @@ async def test_a_message_is_shown_redacted_and_replayed_with_changes(
         "options": {"subject": "orders.new"},
     }
     assert run["request"] == sent
-    door.begin(run["id"])
-    door.finish(run["id"])
-    assert door.history.wait_for(door.store.view.applied_index, 60)
+    api_node.begin(run["id"])
+    api_node.finish(run["id"])
+    assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
     path = f"/api/v1/executions/{run['id']}"
     assert (await data(await client.get(path)))["request"] == sent
 
@@ -119,16 +119,16 @@ async def test_a_message_is_shown_redacted_and_replayed_with_changes(
         "timeout",
     ]
     replayed = await data(await client.post(f"{path}/replay", json={"change": change}))
-    replay = door.store.view.execution(replayed["replay_execution_id"])
+    replay = api_node.store.view.execution(replayed["replay_execution_id"])
     assert replay is not None
     assert replay.change is not None
     assert replay.change.options == {
         "body": '{"day": 2, "token": "t0p"}',
         "subject": "orders.test",
     }
-    door.begin(replay.id)
-    door.finish(replay.id)
-    assert door.history.wait_for(door.store.view.applied_index, 60)
+    api_node.begin(replay.id)
+    api_node.finish(replay.id)
+    assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
     execution = await data(await client.get(f"/api/v1/executions/{replay.id}"))
     assert execution["request"]["url"] == "nats:broker/orders.test"
     assert execution["request"]["options"] == options

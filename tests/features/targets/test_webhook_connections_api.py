@@ -7,7 +7,7 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 JOB = {"name": "a", "schedule": "@daily", "webhook": {"connection": "billing", "url": "/run"}}
 BILLING = {"name": "billing", "url": "https://billing.test/api", "auth": "bearer", "password": "x"}
@@ -108,10 +108,10 @@ async def test_a_namespace_restricts_the_hosts_its_jobs_may_call(client: httpx.A
 
 
 async def test_the_state_view_exposes_the_host_restrictions(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    assert door.store.view.reach("etl") is None
+    assert api_node.store.view.reach("etl") is None
     await create(client, "namespaces", {"name": "etl", "denied_hosts": ["10.0.0.0/8"]})
-    reach = door.store.view.reach("etl")
+    reach = api_node.store.view.reach("etl")
     assert reach is not None
     assert reach.refusal("a.test", 80, "10.0.0.1")

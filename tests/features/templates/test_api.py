@@ -8,7 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 pytestmark = pytest.mark.slow
 
@@ -113,7 +113,7 @@ async def test_a_template_lists_its_variables_and_versions(client: httpx.AsyncCl
 
 
 async def test_a_preview_shows_the_job_and_fire_times_but_no_secret(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     values = {"webhook_url": HOOK, "message": 'say "hi"', "schedule": "@every 10m"}
     response = await client.post(f"{SLACK}/preview", json={"values": values, "name": "hi"})
@@ -122,7 +122,7 @@ async def test_a_preview_shows_the_job_and_fire_times_but_no_secret(
     assert preview["words"].startswith("Every 10 minutes")
     assert len(preview["next"]) == 5
     assert "verysecretpath" not in response.text
-    assert not door.store.view.jobs()
+    assert not api_node.store.view.jobs()
 
 
 async def test_value_errors_name_each_field_without_leaking_secrets(
@@ -151,7 +151,7 @@ async def test_errors_in_the_rendered_job_do_not_leak_secrets(
 
 
 async def test_an_installed_job_records_its_template_but_no_secret(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     job = await installed(client, name="digest", enabled=True)
     assert job["enabled"]
@@ -162,7 +162,7 @@ async def test_an_installed_job_records_its_template_but_no_secret(
         "chronos-template-values": "team=emea",
     }
     assert job["webhook"]["auth"]["token"] == "***"
-    stored = door.store.view.job(job["id"])
+    stored = api_node.store.view.job(job["id"])
     assert stored is not None
     assert stored.spec.webhook.auth is not None
     assert stored.spec.webhook.auth.token == "s3cret-token"
@@ -205,12 +205,14 @@ async def test_an_upgrade_applies_the_new_version_and_keeps_local_edits(
     assert done["tags"]["chronos-template-version"] == "1.1.0"
 
 
-async def test_an_upgrade_keeps_the_stored_secret(door: Door, client: httpx.AsyncClient) -> None:
+async def test_an_upgrade_keeps_the_stored_secret(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     job = await installed(client)
     await data(await publish(client, NEWER), 201)
     response = await upgrade(client, job)
     await data(response)
-    stored = door.store.view.job(job["id"])
+    stored = api_node.store.view.job(job["id"])
     assert stored is not None
     assert stored.spec.webhook.auth is not None
     assert stored.spec.webhook.auth.token == "s3cret-token"
@@ -373,10 +375,10 @@ async def test_a_built_in_template_cannot_be_replaced_or_withdrawn(
 
 
 async def test_a_dry_run_checks_and_publishes_nothing(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await data(await publish(client, custom_template(), dry_run="true"))
-    assert door.store.view.templates() == []
+    assert api_node.store.view.templates() == []
 
 
 async def test_withdrawing_a_template_keeps_its_jobs(client: httpx.AsyncClient) -> None:
@@ -396,12 +398,12 @@ async def test_withdrawing_a_template_keeps_its_jobs(client: httpx.AsyncClient) 
 
 
 async def test_publishing_is_recorded_in_the_audit_log(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
     await data(await publish(client, custom_template()), 201)
-    door.history.wait_for(door.store.view.applied_index, 120)
+    api_node.history.wait_for(api_node.store.view.applied_index, 120)
     sql = "SELECT action, target, actor FROM audit WHERE action = 'publish_template'"
-    with door.history.cursor() as cursor:
+    with api_node.history.cursor() as cursor:
         assert cursor.execute(sql).fetchall() == [
             ("publish_template", "default/reporting/sales-digest", "anonymous")
         ]

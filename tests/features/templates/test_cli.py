@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.features.templates.test_api import HOOK, NEWER, custom_template
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 
 SLACK = "notification/slack-message"
@@ -31,7 +31,7 @@ def test_templates_are_searched_and_their_variables_shown(run: Run) -> None:
 
 @pytest.mark.main_path
 def test_a_job_is_previewed_then_installed_and_listed(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     secret = tmp_path / "hook"
     secret.write_text(HOOK + "\n")
@@ -40,7 +40,7 @@ def test_a_job_is_previewed_then_installed_and_listed(
     assert preview.exit_code == 0, preview.output
     assert "Hello = world" in preview.output
     assert "verysecretpath" not in preview.output
-    assert not served_door.store.view.jobs()
+    assert not served_api_node.store.view.jobs()
     installed = run("template", "install", SLACK, *options, "--name", "hello", "--enable")
     assert installed.output.startswith("default/hello created from notification/slack-message")
     assert "next run" in installed.output

@@ -109,13 +109,13 @@ def test_a_workflow_is_installed_in_the_console_and_upgraded(pages):
 
 
 @pytest.mark.slow
-async def test_a_custom_template_outlives_a_new_built_in_one_of_the_same_name(door, client):
+async def test_a_custom_template_outlives_a_new_built_in_one_of_the_same_name(api_node, client):
     def version(number):
         text = custom_template(number).replace("category: reporting", "category: backup")
         return text.replace("name: sales-digest", "name: postgres-backup")
 
     (first,) = read_yaml(version("1.0.0"))
-    await door.gate.writer(TemplateWrites).publish(
+    await api_node.gate.writer(TemplateWrites).publish(
         parse_template(first), version("1.0.0"), namespace="default", actor="ann", request_id="a"
     )
     await data(await publish(client, version("1.1.0")), 201)

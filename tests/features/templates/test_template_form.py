@@ -59,8 +59,8 @@ def apply(run, tmp_path):
 
 
 @pytest.mark.main_path
-def test_one_line_upgrades_a_job_after_a_preview(apply, served_door):
-    view = served_door.store.view
+def test_one_line_upgrades_a_job_after_a_preview(apply, served_api_node):
+    view = served_api_node.store.view
     apply(job(), job(namespace="shop", timeout="1m"), template())
     stored = view.job("shop/ping")
     assert stored.enabled
@@ -95,11 +95,11 @@ def test_one_line_upgrades_a_job_after_a_preview(apply, served_door):
     ],
     ids=str,
 )
-def test_an_export_has_the_reference_and_changes_nothing(apply, run, served, served_door, edit):
+def test_an_export_has_the_reference_and_changes_nothing(apply, run, served, served_api_node, edit):
     apply(template(), job(values={"token": TOKEN, "limit": 3}))
     apply({"name": "first", "schedule": "0 1 * * *", "url": URL})
     httpx.patch(f"{served.url}/api/v1/jobs/default/ping", json=edit).raise_for_status()
-    before = served_door.store.view.job("default/ping")
+    before = served_api_node.store.view.job("default/ping")
     text = run("config", "export", "--compact", "--jobs").stdout
     (exported,) = (each for each in yaml.safe_load_all(text) if each["name"] == "ping")
     assert exported["template"] == "monitoring/shop"
@@ -107,11 +107,11 @@ def test_an_export_has_the_reference_and_changes_nothing(apply, run, served, ser
     assert TOKEN not in text
     assert "added-later" not in text
     apply(exported)
-    assert served_door.store.view.job("default/ping") == before
+    assert served_api_node.store.view.job("default/ping") == before
 
 
-def test_a_job_of_an_earlier_release_is_converted_with_its_secret(apply, served_door):
-    view = served_door.store.view
+def test_a_job_of_an_earlier_release_is_converted_with_its_secret(apply, served_api_node):
+    view = served_api_node.store.view
     apply(template(), template("1.1.0", "/v2"), job())
     stored = view.job("default/ping")
     view._state.jobs[stored.id] = replace(stored, spec=replace(stored.spec, template_secrets=None))
@@ -120,13 +120,13 @@ def test_a_job_of_an_earlier_release_is_converted_with_its_secret(apply, served_
     assert view.job("default/ping").spec.template_secrets == {"token": TOKEN}
 
 
-def test_a_job_with_dependencies_follows_them_unless_it_has_a_schedule(apply, served_door):
+def test_a_job_with_dependencies_follows_them_unless_it_has_a_schedule(apply, served_api_node):
     first = {"name": "first", "schedule": "0 1 * * *", "url": URL}
     own = job(name="own", dependencies=["first"], values={"token": TOKEN, "schedule": "0 9 * * *"})
     zoned = template()
     zoned["job"]["timezone"] = "Europe/Berlin"
     assert "is ignored" not in apply(zoned, job(dependencies=["first"]), own, first)
-    schedules = {each.name: each.spec.schedule for each in served_door.store.view.jobs()}
+    schedules = {each.name: each.spec.schedule for each in served_api_node.store.view.jobs()}
     assert schedules == {"first": "0 1 * * *", "ping": "0 1 * * *", "own": "0 9 * * *"}
 
 
@@ -153,11 +153,11 @@ def test_a_namespace_cannot_replace_a_shared_template_that_its_jobs_use(apply):
     apply(template(namespace="zebra", path="/other"))
 
 
-def test_a_version_stays_while_a_job_refers_to_it(apply, served_door):
+def test_a_version_stays_while_a_job_refers_to_it(apply, served_api_node):
     apply(template(), job(namespace="shop"))
     for minor in range(1, 13):
         apply(template(f"1.{minor}.0"))
-    (versions,) = served_door.store.view.templates()
+    (versions,) = served_api_node.store.view.templates()
     assert [each.version for each in versions][-2:] == ["1.3.0", "1.0.0"]
     assert "unchanged" in apply(job(namespace="shop"))
 
@@ -208,12 +208,15 @@ def test_two_lines_move_a_templates_command_into_an_image(engine):
     assert template_form(index, known("job_a", spec), Defaults()) == document
 
 
-def test_a_script_with_a_literal_token_gets_the_last_version_that_accepts_it(run, served_door):
+def test_a_script_with_a_literal_token_gets_the_last_version_that_accepts_it(run, served_api_node):
     options = ["--set", f"workspace_url={URL}", "--set", "job_number=1", "--set", f"token={TOKEN}"]
     install = ["template", "install", "data-pipeline/databricks-job-run", *options]
     assert "store it separately" in run(*install, "--version", "2.0.0").output
     assert "version 1.1.0 is used" in run(*install).output
-    assert served_door.store.view.job("default/databricks-job-run").spec.webhook.auth.token == TOKEN
+    assert (
+        served_api_node.store.view.job("default/databricks-job-run").spec.webhook.auth.token
+        == TOKEN
+    )
     upgrade = ["template", "upgrade", "databricks-job-run", "--set"]
     assert "edited with 1.1.0" in run(*upgrade, "environment=test").output
     assert "to 2.0.0" in run(*upgrade, "token=${secret:databricks}", "--dry-run").output

@@ -28,7 +28,7 @@ from engine.state.messages.events import StartBatches
 from engine.state.messages.executions import CancelExecution, TriggerJob
 from engine.state.messages.jobs import CreateJobs
 from engine.state.messages.workflows import AnswerStep
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.flows import Flows
 from tests.kit.jobs import known, new_job, spec
 from tests.kit.sizes import sampled
@@ -40,25 +40,25 @@ SECRET = "canary-5d1f"
 class TraceHarness:
     """Test node whose log events are turned into spans."""
 
-    def __init__(self, door: Door):
-        self.door = door
-        self.epoch = door.store.view.epoch
+    def __init__(self, api_node: ApiNode):
+        self.api_node = api_node
+        self.epoch = api_node.store.view.epoch
         self.batches = SpanBatchBuilder({"service.name": "chronos"})
         self.follow()
 
     def follow(self, share: float = 1.0) -> TraceBuffer:
         chosen = TraceSampler(share).chosen if share < 1 else None
-        self.ended = TraceBuffer(self.door.store.view, lambda: self.epoch, chosen)
-        self.door.replica.subscribe(self.ended.on_committed)
+        self.ended = TraceBuffer(self.api_node.store.view, lambda: self.epoch, chosen)
+        self.api_node.replica.subscribe(self.ended.on_committed)
         return self.ended
 
     def add(self, name: str = "a", **fields: Any) -> None:
         job = new_job(name, next_us=1 << 60, **fields)
-        self.door.store.apply(CreateJobs(jobs=(job,)))
+        self.api_node.store.apply(CreateJobs(jobs=(job,)))
 
     def begin(self, run: str, job: str = "job_a", **how: Any) -> None:
-        self.door.store.apply(TriggerJob(job_id=job, execution_id=run, **how))
-        self.door.begin(run)
+        self.api_node.store.apply(TriggerJob(job_id=job, execution_id=run, **how))
+        self.api_node.begin(run)
 
     def spans(self) -> dict[str, Any]:
         """Return the pending spans, keyed by name."""
@@ -68,8 +68,8 @@ class TraceHarness:
 
 @pytest.fixture
 async def traced(tmp_path: Path) -> AsyncIterator[TraceHarness]:
-    async with scratch_door(tmp_path) as (door, _):
-        yield TraceHarness(door)
+    async with scratch_api_node(tmp_path) as (api_node, _):
+        yield TraceHarness(api_node)
 
 
 def span_attributes(span: Any) -> dict[str, Any]:
@@ -82,7 +82,7 @@ def span_attributes(span: Any) -> dict[str, Any]:
 def test_an_attempt_span_matches_the_traceparent_sent_to_the_target(traced: TraceHarness) -> None:
     traced.add(webhook={"url": "http://127.0.0.1:9/run", "method": "POST"})
     traced.begin("exe_1")
-    traced.door.finish("exe_1")
+    traced.api_node.finish("exe_1")
     spans = traced.spans()
     run, call = spans["default/a"], spans["POST"]
     _, trace, span, flags = traceparent("exe_1", 1).split("-")
@@ -107,26 +107,26 @@ def test_a_failed_attempt_is_exported_at_once_and_its_run_is_always_sampled(
     traced.follow(share=0.0)
     traced.add(retry_policy={"max_attempts": 2, "initial_interval": "1ms"})
     traced.begin("exe_1")
-    traced.door.finish("exe_1", AttemptOutcome.FAILED)
+    traced.api_node.finish("exe_1", AttemptOutcome.FAILED)
     (first,) = (span for name, span in traced.spans().items() if name == "GET")
     assert (first.status.code, span_attributes(first)["error.type"]) == (2, "500")
-    traced.door.begin("exe_1")
-    traced.door.finish("exe_1")
+    traced.api_node.begin("exe_1")
+    traced.api_node.finish("exe_1")
     spans = traced.spans()
     assert spans["default/a"].span_id == first.parent_span_id
     assert span_attributes(spans["GET"])["chronos.attempt"] == 2
     traced.begin("exe_2")
-    traced.door.finish("exe_2")
+    traced.api_node.finish("exe_2")
     assert not traced.spans(), "it went well at once, and none of those are wanted"
 
 
 def test_a_trace_links_to_the_replayed_run_and_the_previous_run(traced: TraceHarness) -> None:
     traced.add()
     traced.begin("exe_1")
-    traced.door.finish("exe_1")
+    traced.api_node.finish("exe_1")
     root = traced.spans()["default/a"]
     traced.begin("exe_2", trigger=Trigger.REPLAY, replay_of="exe_1")
-    traced.door.finish("exe_2")
+    traced.api_node.finish("exe_2")
     links = traced.spans()["default/a"].links
     assert {(link.trace_id, link.span_id) for link in links} == {(root.trace_id, root.span_id)}
     assert [link.attributes[0].value.string_value for link in links] == ["replay_of", "before"]
@@ -135,7 +135,7 @@ def test_a_trace_links_to_the_replayed_run_and_the_previous_run(traced: TraceHar
 def test_a_cancelled_run_includes_its_attempt_span(traced: TraceHarness) -> None:
     traced.add()
     traced.begin("exe_1")
-    traced.door.store.apply(CancelExecution(id="exe_1"))
+    traced.api_node.store.apply(CancelExecution(id="exe_1"))
     spans = traced.spans()
     assert span_attributes(spans["default/a"])["chronos.execution.status"] == "cancelled"
     assert spans["GET"].status.code == 0
@@ -146,7 +146,7 @@ def test_a_follower_exports_nothing(traced: TraceHarness) -> None:
     ended = traced.follow()
     traced.add()
     traced.begin("exe_1")
-    traced.door.finish("exe_1")
+    traced.api_node.finish("exe_1")
     assert len(ended) == 0
 
 
@@ -159,7 +159,7 @@ def test_successes_do_not_evict_failures_from_the_buffer(
     traced.add(retry_policy={"max_attempts": 1})
     for number, outcome in enumerate(["failed", "success", "success", "success"]):
         traced.begin(f"exe_{number}")
-        traced.door.finish(f"exe_{number}", AttemptOutcome(outcome))
+        traced.api_node.finish(f"exe_{number}", AttemptOutcome(outcome))
     assert ended.dropped == 1
     assert [record.execution.id for record in ended.next(9)] == ["exe_0", "exe_2", "exe_3"]
 
@@ -174,7 +174,7 @@ def test_no_secret_is_in_a_trace(traced: TraceHarness) -> None:
         }
     )
     traced.begin("exe_1")
-    traced.door.finish("exe_1")
+    traced.api_node.finish("exe_1")
     serialized = traced.batches.batch(traced.ended.next(9)).SerializeToString()
     assert b"127.0.0.1:9/run" in serialized
     assert SECRET.encode() not in serialized
@@ -189,13 +189,13 @@ def test_the_sampled_flag_matches_the_exported_traces(traced: TraceHarness) -> N
 
     hands: Any = Hands()
     sampling = TraceSampler(0.5)
-    feed = DispatchFeed(traced.door.store.view, hands, lambda: traced.epoch, sampling.chosen)
-    traced.door.replica.subscribe(feed.on_committed)
+    feed = DispatchFeed(traced.api_node.store.view, hands, lambda: traced.epoch, sampling.chosen)
+    traced.api_node.replica.subscribe(feed.on_committed)
     traced.follow(share=0.5)
     traced.add(concurrency="allow")
     for number in range(40):
         traced.begin(f"exe_{number}")
-        traced.door.finish(f"exe_{number}")
+        traced.api_node.finish(f"exe_{number}")
     exported = {record.execution.id for record in traced.ended.next(100)}
     flagged = {
         request.execution.id
@@ -259,9 +259,9 @@ CALLER = f"00-{'a' * 32}-{'b' * 16}-01"
 @pytest.fixture
 async def api(tmp_path):
     config = load_config(None, {"traces": {"to": "jaeger", "endpoint": "http://127.0.0.1:9"}})
-    async with scratch_door(tmp_path, config) as (door, client):
+    async with scratch_api_node(tmp_path, config) as (api_node, client):
         await create_nightly(client)
-        yield TraceHarness(door), client
+        yield TraceHarness(api_node), client
 
 
 def all_spans(traced):
@@ -274,10 +274,10 @@ def run_spans(spans):
 
 async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
     traced, client = api
-    run, requests = await start_nightly(traced.door, client)
+    run, requests = await start_nightly(traced.api_node, client)
     for request in requests:
-        traced.door.finish(request.execution.id)
-    advance(traced.door)
+        traced.api_node.finish(request.execution.id)
+    advance(traced.api_node)
     spans = all_spans(traced)
     assert {span.trace_id for span in spans} == {trace_id(run)}
     names = {span.span_id: span.name for span in spans}
@@ -299,7 +299,7 @@ async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
         _, trace, span, _ = context.split("-")
         assert (trace, names[bytes.fromhex(span)]) == (trace_id(run).hex(), "GET")
         assert context in identity_header_lines(request)
-    assert traced.door.history.wait_for(traced.door.store.index, 60)
+    assert traced.api_node.history.wait_for(traced.api_node.store.index, 60)
     deepest = (await client.get(f"/api/v1/executions/{requests[0].execution.id}")).json()["data"]
     assert trace_id(run).hex() in deepest["trace_url"]
 
@@ -307,12 +307,12 @@ async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
 async def test_a_failed_step_and_its_ancestors_are_always_sampled(api):
     traced, client = api
     ended = traced.follow(share=0.0)
-    run, (deepest, *others) = await start_nightly(traced.door, client)
-    traced.door.finish(deepest.execution.id, AttemptOutcome.FAILED)
-    traced.door.begin(deepest.execution.id)
+    run, (deepest, *others) = await start_nightly(traced.api_node, client)
+    traced.api_node.finish(deepest.execution.id, AttemptOutcome.FAILED)
+    traced.api_node.begin(deepest.execution.id)
     for request in (deepest, *others):
-        traced.door.finish(request.execution.id)
-    advance(traced.door)
+        traced.api_node.finish(request.execution.id)
+    advance(traced.api_node)
     names = [span.name for span in run_spans(all_spans(traced))]
     assert names == ["default/inner.deep", "default/inner", "default/nightly"]
     assert ended.root_of(deepest.execution.id) == run
@@ -323,7 +323,7 @@ async def test_a_failed_step_and_its_ancestors_are_always_sampled(api):
 )
 async def test_a_trace_links_to_the_span_of_its_caller(api, way):
     traced, client = api
-    door, view = traced.door, traced.door.store.view
+    api_node, view = traced.api_node, traced.api_node.store.view
     context = {"traceparent": "00-wrong" if way == "invalid" else CALLER}
     if way.startswith("event"):
         await create(client, "triggers", {"name": "paid", "job": "plain"})
@@ -334,15 +334,15 @@ async def test_a_trace_links_to_the_span_of_its_caller(api, way):
             await create(client, "events", event | context)
         due = DueBatches(view)
         due.rebuild()
-        now = door.store.now_us()
-        batches = prepare_batches(door.store.view, due.pop_startable(now), now)
-        door.store.apply(StartBatches(epoch=view.epoch, batches=batches))
+        now = api_node.store.now_us()
+        batches = prepare_batches(api_node.store.view, due.pop_startable(now), now)
+        api_node.store.apply(StartBatches(epoch=view.epoch, batches=batches))
     else:
         path = "workflows/default/inner" if way == "workflow" else "jobs/default/plain"
         await create(client, f"{path}/trigger", {}, headers=context)
-    (request,) = advance(door)
-    door.finish(request.execution.id)
-    advance(door)
+    (request,) = advance(api_node)
+    api_node.finish(request.execution.id)
+    advance(api_node)
     links = [link for span in all_spans(traced) for link in span.links]
     contexts = [f"00-{link.trace_id.hex()}-{link.span_id.hex()}-01" for link in links]
     assert contexts == ([] if way == "invalid" else [CALLER])

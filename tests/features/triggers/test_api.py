@@ -15,7 +15,7 @@ from app.features.triggers.writes import EventWrites
 from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 JOB = {
     "name": "invoice",
@@ -45,16 +45,16 @@ async def send(client: httpx.AsyncClient, body: Any, **how: Any) -> list[dict[st
     return accepted
 
 
-def start_due_batches(door: Door) -> None:
+def start_due_batches(api_node: ApiNode) -> None:
     """Start the event batches that are due, as the leader would."""
-    view = door.store.view
+    view = api_node.store.view
     due = DueBatches(view)
     due.rebuild()
-    now = door.store.now_us()
-    door.store.apply(
+    now = api_node.store.now_us()
+    api_node.store.apply(
         StartBatches(epoch=view.epoch, batches=prepare_batches(view, due.pop_startable(now), now))
     )
-    door.prepare()
+    api_node.prepare()
 
 
 @pytest.fixture
@@ -65,22 +65,22 @@ async def shop(client: httpx.AsyncClient) -> httpx.AsyncClient:
 
 
 async def test_an_event_starts_its_job_once_with_its_values(
-    shop: httpx.AsyncClient, door: Door
+    shop: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     (first,) = await send(shop, ORDER)
     (result,) = first["results"]
     assert (result["trigger"], result["repeated"]) == ("default/paid", False)
-    start_due_batches(door)
-    run = door.store.view.execution(result["execution_id"])
+    start_due_batches(api_node)
+    run = api_node.store.view.execution(result["execution_id"])
     assert run is not None
     assert run.change is not None
     assert run.change.url == "http://127.0.0.1:9/orders/a%2F7"
     assert run.change.body == '{"total": 12}'
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     (again,) = await send(shop, ORDER)
     assert again["results"] == [result | {"repeated": True}]
-    start_due_batches(door)
-    assert len(door.store.view.open_executions()) == 1
+    start_due_batches(api_node)
+    assert len(api_node.store.view.open_executions()) == 1
 
 
 @pytest.mark.parametrize(
@@ -121,7 +121,7 @@ async def test_plain_json_becomes_an_event_identified_by_its_idempotency_key(
 
 
 async def test_the_response_explains_why_an_event_started_nothing(
-    shop: httpx.AsyncClient, door: Door
+    shop: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     await post_ok(shop, "triggers", TRIGGER | {"name": "large", "filter": "event.data.total > 100"})
     await post_ok(shop, "triggers", TRIGGER | {"name": "lost", "job": "gone"})
@@ -132,7 +132,7 @@ async def test_the_response_explains_why_an_event_started_nothing(
         "default/large": "the filter is not true for it",
         "default/lost": "there is no job default/gone",
     }
-    start_due_batches(door)
+    start_due_batches(api_node)
     for name, state in (("paid", "running"), ("large", "left")):
         response = await shop.get(f"/api/v1/triggers/{name}/-/events")
         (event,) = response.json()["data"]["events"]
@@ -141,11 +141,11 @@ async def test_the_response_explains_why_an_event_started_nothing(
 
 
 async def test_an_event_without_a_required_value_fails_the_run(
-    shop: httpx.AsyncClient, door: Door
+    shop: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     (sent,) = await send(shop, ORDER | {"data": {"id": 1}})
-    start_due_batches(door)
-    assert door.history.wait_for(door.store.index, 60)
+    start_due_batches(api_node)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     path = f"/api/v1/executions/{sent['results'][0]['execution_id']}"
     run = (await shop.get(path)).json()["data"]
     assert run["status"] == "failed"
@@ -173,27 +173,27 @@ async def test_too_many_bytes_in_flight_return_429(
 
 
 async def test_a_duplicate_event_within_a_request_starts_one_run(
-    shop: httpx.AsyncClient, door: Door
+    shop: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     first, again, other = [
         event["results"][0] for event in await send(shop, [ORDER, ORDER, ORDER | {"id": "e2"}])
     ]
     assert [result["repeated"] for result in (first, again, other)] == [False, True, False]
-    runs = {batch.id for batch in door.store.view.event_batches()}
+    runs = {batch.id for batch in api_node.store.view.event_batches()}
     assert runs == {first["execution_id"], other["execution_id"]}
 
 
-async def test_a_dry_run_starts_nothing(shop: httpx.AsyncClient, door: Door) -> None:
-    before = door.store.index
+async def test_a_dry_run_starts_nothing(shop: httpx.AsyncClient, api_node: ApiNode) -> None:
+    before = api_node.store.index
     response = await shop.post("/api/v1/events", params={"dry_run": "true"}, json=ORDER)
     assert response.json()["data"]["events"][0]["results"][0]["trigger"] == "default/paid"
-    assert door.store.index == before
+    assert api_node.store.index == before
 
 
 async def test_an_authenticated_webhook_starts_the_job_of_its_trigger(
-    shop: httpx.AsyncClient, door: Door
+    shop: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
-    await door.keyring.ready()
+    await api_node.keyring.ready()
     hook = {"name": "pushes", "job": "invoice", "webhook": "token", "secret": "s3cret"}
     made_one = await post_ok(shop, "triggers", hook)
     assert made_one["secret"] == "***"
@@ -215,7 +215,7 @@ async def test_an_authenticated_webhook_starts_the_job_of_its_trigger(
 
 
 async def test_a_finished_run_triggers_another_job_once_across_leaders(
-    shop: httpx.AsyncClient, door: Door
+    shop: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     after = {"name": "after", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
     await post_ok(shop, "jobs", after)
@@ -224,19 +224,19 @@ async def test_a_finished_run_triggers_another_job_once_across_leaders(
     await post_ok(shop, "triggers", ends | {"filter": "event.data.job == 'invoice'"})
     await post_ok(shop, "triggers", ends | {"namespace": "other", "job": "default/after"})
     (sent,) = await send(shop, ORDER)
-    start_due_batches(door)
+    start_due_batches(api_node)
     run = next(
         result["execution_id"] for result in sent["results"] if result["trigger"] == "default/paid"
     )
-    door.begin(run)
-    door.finish(run)
-    assert door.history.wait_for(door.store.index, 60)
+    api_node.begin(run)
+    api_node.finish(run)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     for _ in range(2):
         ended = InternalEventReader(
-            "chronos-1", door.store, door.history, door.gate.writer(EventWrites)
+            "chronos-1", api_node.store, api_node.history, api_node.gate.writer(EventWrites)
         )
         assert await ended.forward_events()
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     response = await shop.get("/api/v1/triggers/ends/-/events")
     (event,) = response.json()["data"]["events"]
     assert (event["id"], event["type"]) == (run, "chronos.job.succeeded")
@@ -264,7 +264,7 @@ async def test_the_nesting_of_an_event_is_limited(shop, headers):
 
 
 @pytest.mark.slow
-async def test_a_run_is_replayed_with_the_values_of_its_event(client, door):
+async def test_a_run_is_replayed_with_the_values_of_its_event(client, api_node):
     once = {"retry_policy": {"max_attempts": 1}}
     await post_ok(client, "jobs", JOB | once)
     await post_ok(client, "triggers", TRIGGER)
@@ -272,15 +272,15 @@ async def test_a_run_is_replayed_with_the_values_of_its_event(client, door):
         client, "jobs", JOB | once | {"name": "plain", "webhook": {"url": "http://127.0.0.1:9"}}
     )
     (sent,) = await send(client, ORDER)
-    start_due_batches(door)
+    start_due_batches(api_node)
     run = sent["results"][0]["execution_id"]
     for failed in (run, (await post_ok(client, "jobs/default/plain/trigger", {}))["id"]):
-        door.begin(failed)
-        door.finish(failed, AttemptOutcome.FAILED)
-    assert door.history.wait_for(door.store.index, 60)
+        api_node.begin(failed)
+        api_node.finish(failed, AttemptOutcome.FAILED)
+    assert api_node.history.wait_for(api_node.store.index, 60)
 
     redrive = await post_ok(client, "redrives", {"namespace": "default"})
     assert (redrive["total"], redrive["note"]) == (2, "")
     replay = (await post_ok(client, f"executions/{run}/replay", {}))["replay_execution_id"]
-    door.prepare()
-    assert door.store.view.execution(replay).change.url == "http://127.0.0.1:9/orders/a%2F7"
+    api_node.prepare()
+    assert api_node.store.view.execution(replay).change.url == "http://127.0.0.1:9/orders/a%2F7"

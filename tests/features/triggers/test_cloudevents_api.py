@@ -17,7 +17,7 @@ from engine.model.events.event import event_of, identity_of
 from engine.model.expressions import runtime
 from tests.features.triggers.test_api import JOB, ORDER, post_ok, send
 from tests.kit.access import config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 EVENTS = "/api/v1/events"
 BINARY = {"ce-specversion": "1.0", "ce-id": "1", "ce-source": "/shop", "ce-type": "order.paid"}
@@ -120,7 +120,7 @@ async def test_an_ambiguous_yaml_value_gets_a_warning(client: httpx.AsyncClient)
 
 async def test_the_handshake_consents_only_for_callers_that_may_send(tmp_path: Path) -> None:
     config = config_with_auth(str(tmp_path), server={"http": {"event_origins": [SENDER]}})
-    async with scratch_door(tmp_path, config) as (_, client):
+    async with scratch_api_node(tmp_path, config) as (_, client):
         sender = await issue_key(client, "sender", ["operator"], "shop")
         viewer = await issue_key(client, "viewer", ["viewer"], "shop")
 

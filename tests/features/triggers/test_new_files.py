@@ -20,22 +20,22 @@ from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
 from engine.core.clock import SystemClock
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door, scratch_door
 
 
 def open_node(data_dir, config=None):
     """Open a node on the system clock, from which files get their times."""
-    return scratch_door(data_dir, config, SystemClock())
+    return scratch_api_node(data_dir, config, SystemClock())
 
 
-async def create_file_trigger(door: Door, client: Any, pattern: Path) -> FileWatcher:
+async def create_file_trigger(api_node: ApiNode, client: Any, pattern: Path) -> FileWatcher:
     job = {"name": "import", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
     assert (await client.post("/api/v1/jobs", json=job)).is_success
     trigger = {"name": "t", "job": "import", "files": str(pattern)}
     assert (await client.post("/api/v1/triggers", json=trigger)).is_success
     wait_for_file_clock()
-    return new_watcher(door, pattern.parent)
+    return new_watcher(api_node, pattern.parent)
 
 
 def wait_for_file_clock():
@@ -44,27 +44,27 @@ def wait_for_file_clock():
     wait_for(lambda: time.clock_gettime_ns(coarse_clock) > now_ns)
 
 
-def new_watcher(door: Door, folder: Path) -> FileWatcher:
+def new_watcher(api_node: ApiNode, folder: Path) -> FileWatcher:
     """Return a new file watcher, as after a restart or on another node."""
     return FileWatcher(
         "n",
         WatchedFolders([folder]),
-        door.store.view,
-        door.gate.writer(EventWrites),
+        api_node.store.view,
+        api_node.gate.writer(EventWrites),
         checkpoints=folder / "seen",
     )
 
 
-def queued_events(door: Door) -> list[str]:
-    return [text for batch in door.store.view.event_batches() for text in batch.events]
+def queued_events(api_node: ApiNode) -> list[str]:
+    return [text for batch in api_node.store.view.event_batches() for text in batch.events]
 
 
 async def test_a_file_is_reported_once_after_it_stops_growing(tmp_path: Path) -> None:
     folder = tmp_path / "in"
     folder.mkdir()
     (folder / "before.csv").write_text("old")
-    async with open_node(tmp_path / "node") as (door, client):
-        looking = await create_file_trigger(door, client, folder / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        looking = await create_file_trigger(api_node, client, folder / "*.csv")
         file = folder / "a.csv"
         file.write_text("1")
         (folder / "a.txt").write_text("1")
@@ -72,17 +72,17 @@ async def test_a_file_is_reported_once_after_it_stops_growing(tmp_path: Path) ->
         file.write_text("1,2")
         os.utime(file, (1, 1))  # an old mtime, as `cp -p` sets
         await looking.report_new_files()
-        assert queued_events(door) == []
+        assert queued_events(api_node) == []
         await looking.report_new_files()
-        assert len(queued_events(door)) == 1
-        assert str(file) in queued_events(door)[0]
+        assert len(queued_events(api_node)) == 1
+        assert str(file) in queued_events(api_node)[0]
         for _ in range(2):
             await looking.report_new_files()
         shutil.rmtree(folder / "seen")
-        other = new_watcher(door, folder)
+        other = new_watcher(api_node, folder)
         for _ in range(2):
             await other.report_new_files()
-        assert len(queued_events(door)) == 1
+        assert len(queued_events(api_node)) == 1
 
 
 @pytest.mark.parametrize(
@@ -102,8 +102,8 @@ def test_a_pattern_may_match_only_inside_watched_folders(pattern: str, may: bool
 
 
 async def test_a_trigger_outside_the_watched_folders_is_marked_unwatched(tmp_path: Path) -> None:
-    async with open_node(tmp_path / "node") as (door, client):
-        await create_file_trigger(door, client, tmp_path / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        await create_file_trigger(api_node, client, tmp_path / "*.csv")
         trigger = (await client.get("/api/v1/triggers/t")).json()["data"]
         assert trigger["unwatched"]
         updated = await client.put("/api/v1/triggers/t", json=trigger | {"files": ""})
@@ -115,40 +115,40 @@ async def test_files_outside_the_watched_folders_are_ignored(tmp_path: Path, way
     folder, secret = tmp_path / "in", tmp_path / "secret"
     folder.mkdir()
     secret.mkdir()
-    async with open_node(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (api_node, client):
         directory = secret if way == "elsewhere" else folder / "link"
-        await create_file_trigger(door, client, directory / "*")
+        await create_file_trigger(api_node, client, directory / "*")
         if way == "link":
             directory.symlink_to(secret)
         (secret / "key").write_text("1")
-        looking = new_watcher(door, folder)
+        looking = new_watcher(api_node, folder)
         for _ in range(3):
             await looking.report_new_files()
-        assert queued_events(door) == []
+        assert queued_events(api_node) == []
 
 
 async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path) -> None:
-    async with open_node(tmp_path / "node") as (door, client):
-        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
         (tmp_path / os.fsdecode(b"M\xfcller.csv")).write_text("1")
         (tmp_path / "good.csv").write_text("1")
         for _ in range(4):
             await watcher.report_new_files()
-        assert [json.loads(text)["subject"] for text in queued_events(door)] == ["good.csv"]
-        assert door.history.wait_for(door.store.index, 60)
+        assert [json.loads(text)["subject"] for text in queued_events(api_node)] == ["good.csv"]
+        assert api_node.history.wait_for(api_node.store.index, 60)
         listed = (await client.get("/api/v1/triggers/t/-/events")).text
         assert listed.count("its path is not valid UTF-8") == 1
         assert r"M\\xfcller.csv" in listed
 
 
 async def test_a_symlink_loop_does_not_hide_other_files(tmp_path: Path) -> None:
-    async with open_node(tmp_path / "node") as (door, client):
-        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
         (tmp_path / "loop.csv").symlink_to(tmp_path / "loop.csv")
         (tmp_path / "good.csv").write_text("1")
         for _ in range(2):
             await watcher.report_new_files()
-        assert [json.loads(text)["subject"] for text in queued_events(door)] == ["good.csv"]
+        assert [json.loads(text)["subject"] for text in queued_events(api_node)] == ["good.csv"]
 
 
 async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
@@ -157,7 +157,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
         (inbox / folder).mkdir(parents=True)
     shared, assigned = [str(inbox)], {"alpha": [str(inbox / "alpha")]}
     settings = {"scheduler": {"watched_folders": shared, "namespace_folders": assigned}}
-    async with open_node(tmp_path / "node", load_config(None, settings)) as (door, client):
+    async with open_node(tmp_path / "node", load_config(None, settings)) as (api_node, client):
         for namespace in ("alpha", "beta"):
             job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
             assert (
@@ -184,21 +184,21 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
         watcher = FileWatcher(
             "n",
             folders,
-            door.store.view,
-            door.gate.writer(EventWrites),
+            api_node.store.view,
+            api_node.gate.writer(EventWrites),
             checkpoints=tmp_path / "seen",
         )
         for _ in range(2):
             await watcher.report_new_files()
-        events = sorted(json.loads(text)["subject"] for text in queued_events(door))
+        events = sorted(json.loads(text)["subject"] for text in queued_events(api_node))
         assert events == ["private.csv", "shared.csv"]
 
 
 async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
     (tmp_path / "loop").symlink_to("loop")
     config = load_config(None, {"scheduler": {"watched_folders": [str(tmp_path)]}})
-    async with open_node(tmp_path / "node", config) as (door, client):
-        await create_file_trigger(door, client, tmp_path / "loop" / "*.csv")
+    async with open_node(tmp_path / "node", config) as (api_node, client):
+        await create_file_trigger(api_node, client, tmp_path / "loop" / "*.csv")
         trigger = {"name": "u", "job": "import", "files": f"{tmp_path}/*.csv"}
         assert (await client.post("/api/v1/triggers", json=trigger)).is_success
         listed = (await client.get("/api/v1/triggers")).json()["data"]["triggers"]
@@ -210,11 +210,11 @@ async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
 
 
 async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path, monkeypatch):
-    async with open_node(tmp_path / "node") as (door, client):
-        await create_file_trigger(door, client, tmp_path / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        await create_file_trigger(api_node, client, tmp_path / "*.csv")
         monkeypatch.setattr(WatchedFolders, "may_match", lambda *_: 1 / 0)
         # The responses lack the derived field, so they are not validated against their models.
-        transport = httpx.ASGITransport(app=door.app)
+        transport = httpx.ASGITransport(app=api_node.app)
         async with httpx.AsyncClient(transport=transport, base_url=client.base_url) as plain:
             assert (await plain.get("/api/v1/triggers")).json()["data"]["total"] == 1
             assert (await plain.delete("/api/v1/triggers/t")).is_success
@@ -223,9 +223,9 @@ async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path
 async def test_the_alarm_for_a_file_name_resolves_once_the_file_is_gone(tmp_path):
     now = 0.0
     failures = ItemFailures("files", lambda: now)
-    async with open_node(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (api_node, client):
         item_failures.set(failures)
-        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
         file = tmp_path / os.fsdecode(b"\xff.csv")
         file.write_text("1")
         for _ in range(3):
@@ -254,21 +254,21 @@ async def test_old_files_do_not_hide_new_ones(tmp_path, size):
     (tmp_path / "old").touch()
     for number in range(size(quick=200, full=12_000)):
         os.link(tmp_path / "old", tmp_path / f"old-{number}.csv")
-    async with open_node(tmp_path / "node") as (door, client):
-        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
         wait_for_a_later_ctime(tmp_path)
         for number in range(100):
             (tmp_path / f"new-{number}.csv").touch()
         await scan(watcher)
-        assert len(queued_events(door)) == 100
+        assert len(queued_events(api_node)) == 100
 
 
 async def test_too_many_files_raise_an_alarm(tmp_path, set_limit):
     set_limit("WATCHED_FILES", 2)
     failures = ItemFailures("files")
-    async with open_node(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (api_node, client):
         item_failures.set(failures)
-        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
         for name in "abc":
             assert not failures.current()
             (tmp_path / f"{name}.csv").touch()
@@ -278,15 +278,15 @@ async def test_too_many_files_raise_an_alarm(tmp_path, set_limit):
 
 async def test_a_file_is_complete_after_its_settle_time(tmp_path):
     now = 0.0
-    async with open_node(tmp_path / "node") as (door, client):
-        await create_file_trigger(door, client, tmp_path / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        await create_file_trigger(api_node, client, tmp_path / "*.csv")
         assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
         wait_for_a_later_ctime(tmp_path)
         watcher = FileWatcher(
             "n",
             WatchedFolders([tmp_path]),
-            door.store.view,
-            door.gate.writer(EventWrites),
+            api_node.store.view,
+            api_node.gate.writer(EventWrites),
             lambda: now,
             checkpoints=tmp_path / "seen",
         )
@@ -295,56 +295,56 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
             await watcher.report_new_files()
             now += 3.5
             await watcher.report_new_files()
-        assert queued_events(door) == []
+        assert queued_events(api_node) == []
         now += 2
         await watcher.report_new_files()
-        assert [json.loads(text)["data"]["size"] for text in queued_events(door)] == [5]
+        assert [json.loads(text)["data"]["size"] for text in queued_events(api_node)] == [5]
 
 
 async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
     file, original = tmp_path / "a.csv", tmp_path / "original"
     original.write_text("1")
     shutil.copy2(original, file)
-    async with open_node(tmp_path / "node") as (door, client):
-        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
+    async with open_node(tmp_path / "node") as (api_node, client):
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
         await scan(watcher)
         for deliveries in range(3):
             wait_for_a_later_ctime(tmp_path)
             file.chmod(0o600)
             await scan(watcher)
-            assert len(queued_events(door)) == deliveries
+            assert len(queued_events(api_node)) == deliveries
             file.unlink()
             await watcher.report_new_files()
             wait_for_a_later_ctime(tmp_path)
             shutil.copy2(original, file)
             await scan(watcher)
-            assert len(queued_events(door)) == deliveries + 1
-        await scan(new_watcher(door, tmp_path))
-        assert len(queued_events(door)) == 3
+            assert len(queued_events(api_node)) == deliveries + 1
+        await scan(new_watcher(api_node, tmp_path))
+        assert len(queued_events(api_node)) == 3
 
 
 async def test_chmod_and_redelivery_are_recognized_across_a_restart(tmp_path):
     file, original = tmp_path / "a.csv", tmp_path / "original"
     original.write_text("1")
     shutil.copy2(original, file)
-    async with open_node(tmp_path / "node") as (door, client):
-        await scan(await create_file_trigger(door, client, tmp_path / "*.csv"))
+    async with open_node(tmp_path / "node") as (api_node, client):
+        await scan(await create_file_trigger(api_node, client, tmp_path / "*.csv"))
         for deliveries in range(2):
             wait_for_a_later_ctime(tmp_path)
             file.chmod(0o600)
-            await scan(new_watcher(door, tmp_path))
-            assert len(queued_events(door)) == deliveries
+            await scan(new_watcher(api_node, tmp_path))
+            assert len(queued_events(api_node)) == deliveries
             file.rename(tmp_path / f"processed-{deliveries}")
             shutil.copy2(original, file)
-            await scan(new_watcher(door, tmp_path))
-            assert len(queued_events(door)) == deliveries + 1
+            await scan(new_watcher(api_node, tmp_path))
+            assert len(queued_events(api_node)) == deliveries + 1
 
         (checkpoint,) = (tmp_path / "seen").iterdir()
         checkpoint.write_text("damaged")
-        watcher = new_watcher(door, tmp_path)
+        watcher = new_watcher(api_node, tmp_path)
         (tmp_path / "b.csv").touch()
         await scan(watcher)
-        assert len(queued_events(door)) == 3
+        assert len(queued_events(api_node)) == 3
         assert (await client.delete("/api/v1/triggers/t")).is_success
         await watcher.report_new_files()
         assert not checkpoint.exists()

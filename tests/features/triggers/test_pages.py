@@ -37,7 +37,7 @@ def triggers(module_node: ServedNode) -> None:
 def test_sources_show_their_errors_silence_and_lag(
     module_pages: Pages, module_node: ServedNode
 ) -> None:
-    states = module_node.door.context.get(source_states)
+    states = module_node.api_node.context.get(source_states)
     states.read["default/orders"] = SourceState(lag=7)
     states.fail("default/old", "access denied")
     states.silent["default/old"] = "2h"
@@ -58,7 +58,7 @@ def test_events_are_shown_even_without_a_leader(
         {"name": "paid", "job": "backup", "event_types": ["order.paid"]}
     )
     module_pages.client.events.send({"type": "order.paid", "data": {}})
-    leader = module_node.door.context.leader
+    leader = module_node.api_node.context.leader
     monkeypatch.setattr(leader, "is_here", False)
     monkeypatch.setattr(leader, "request", ask, raising=False)
     at = module_pages.open(PAGE, trigger="default/paid")

@@ -24,8 +24,8 @@ from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.source import SourceConfig, SourceMessage, sources
 from engine.history.queries.events import latest_events
 from engine.model.connection import Connection
+from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.clocks import SetClock
-from tests.kit.door import Door, open_door
 from tests.kit.injection import InjectedError
 
 
@@ -68,10 +68,10 @@ SERVER = Connection("kept://127.0.0.1", password="s3cr3t-of-the-queue")
 @asynccontextmanager
 async def leader_with_source(
     folder: Path, **trigger: Any
-) -> AsyncIterator[tuple[Door, FakeBroker, SourceManager, SourceStates]]:
+) -> AsyncIterator[tuple[ApiNode, FakeBroker, SourceManager, SourceStates]]:
     """Yield a leader node with a trigger that reads from a fake broker."""
     server = FakeBroker()
-    async with open_door(folder) as (door, client):
+    async with open_api_node(folder) as (api_node, client):
         job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
         trigger_document = {
             "name": "t",
@@ -86,18 +86,18 @@ async def leader_with_source(
         }.items():
             response = await client.post(f"/api/v1/{kind}", json=document)
             assert response.is_success, response.text
-        states = door.context.get(source_states)
+        states = api_node.context.get(source_states)
         context = SourceContext(
-            view=door.store.view,
-            events=door.gate.writer(EventWrites),
-            clock=door.clock,
-            egress=Egress(HttpSettings(), door.store.view.reach, lambda _: SERVER),
+            view=api_node.store.view,
+            events=api_node.gate.writer(EventWrites),
+            clock=api_node.clock,
+            egress=Egress(HttpSettings(), api_node.store.view.reach, lambda _: SERVER),
             limits=WorkerLimits(),
             states=states,
         )
         with pytest.MonkeyPatch.context() as patch:
             patch.setitem(sources._by_name, "kept", server.open)
-            yield door, server, SourceManager(context, door.history), states
+            yield api_node, server, SourceManager(context, api_node.history), states
 
 
 @asynccontextmanager
@@ -116,9 +116,9 @@ async def until(condition: Any) -> None:
             await asyncio.sleep(0.01)
 
 
-def queued_events(door: Door) -> list[Any]:
+def queued_events(api_node: ApiNode) -> list[Any]:
     return [
-        orjson.loads(text) for batch in door.store.view.event_batches() for text in batch.events
+        orjson.loads(text) for batch in api_node.store.view.event_batches() for text in batch.events
     ]
 
 
@@ -126,7 +126,7 @@ async def test_a_redelivered_message_starts_a_job_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("app.features.triggers.source_reader.RETRY_S", 0.01)
-    async with leader_with_source(tmp_path) as (door, server, read, states):
+    async with leader_with_source(tmp_path) as (api_node, server, read, states):
         server.loses_answers = True
         server.messages += [
             SourceMessage("orders/0/1", b'{"n": 1}'),
@@ -137,7 +137,7 @@ async def test_a_redelivered_message_starts_a_job_once(
         async with running(read):  # simulate a new leader
             server.messages.append(SourceMessage("orders/0/2", b"two"))
             await until(lambda: not server.messages)
-        assert [event["data"] for event in queued_events(door)] == [{"n": 1}, "two"]
+        assert [event["data"] for event in queued_events(api_node)] == [{"n": 1}, "two"]
         assert len(server.readers) == 3
         assert len({*server.readers}) == 1
         assert not states.read
@@ -146,23 +146,23 @@ async def test_a_redelivered_message_starts_a_job_once(
 async def test_an_error_while_storing_a_message_restarts_the_reader(tmp_path, monkeypatch):
     supervisor = Supervisor()
     supervisor.activate()
-    async with leader_with_source(tmp_path) as (door, server, read, _):
+    async with leader_with_source(tmp_path) as (api_node, server, read, _):
 
         async def fail_once(*_, **__):
             monkeypatch.undo()
             raise InjectedError
 
-        monkeypatch.setattr(type(door.gate.writer(EventWrites)), "take", fail_once)
+        monkeypatch.setattr(type(api_node.gate.writer(EventWrites)), "take", fail_once)
         server.messages.append(SourceMessage("1", b"{}"))
         async with running(read):
             await until(lambda: not server.messages)
-        assert [event["id"] for event in queued_events(door)] == ["1"]
+        assert [event["id"] for event in queued_events(api_node)] == ["1"]
         assert supervisor.restarts()["source-reader"] == 1
 
 
 async def test_an_unreadable_source_raises_an_alarm_without_secrets(tmp_path: Path) -> None:
-    async with leader_with_source(tmp_path, topic="secret") as (door, _server, read, states):
-        client = AsyncClient(transport=ASGITransport(door.app), base_url="http://127.0.0.1")
+    async with leader_with_source(tmp_path, topic="secret") as (api_node, _server, read, states):
+        client = AsyncClient(transport=ASGITransport(api_node.app), base_url="http://127.0.0.1")
         clock = states.clock = SetClock()
         clock.pass_(1)
         async with running(read):
@@ -180,10 +180,10 @@ async def test_an_unreadable_source_raises_an_alarm_without_secrets(tmp_path: Pa
 
 
 async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path, monkeypatch):
-    async with leader_with_source(tmp_path, silence="1h") as (door, server, read, states):
+    async with leader_with_source(tmp_path, silence="1h") as (api_node, server, read, states):
         await read.check_silence()
         assert not [*states.alarms()]
-        (trigger,) = door.store.view.resources("trigger")
+        (trigger,) = api_node.store.view.resources("trigger")
         an_hour_later = SetClock()
         an_hour_later.wall = trigger.updated_us + 3_600_000_001
         monkeypatch.setattr(read, "_reading", replace(read._reading, clock=an_hour_later))
@@ -194,8 +194,8 @@ async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path,
         assert [alarm.namespace for alarm in states.alarms()] == ["default"]
         server.messages.append(SourceMessage("orders/0/1", b"{}"))
         async with running(read):
-            await until(lambda: queued_events(door))
-            await until(lambda: door.history.watermark >= door.store.index)
+            await until(lambda: queued_events(api_node))
+            await until(lambda: api_node.history.watermark >= api_node.store.index)
             await read.check_silence()
             assert not [*states.alarms()]
 
@@ -203,16 +203,17 @@ async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path,
 async def test_an_oversized_message_is_skipped_without_blocking_others(
     tmp_path: Path,
 ) -> None:
-    async with leader_with_source(tmp_path) as (door, server, read, _):
+    async with leader_with_source(tmp_path) as (api_node, server, read, _):
         server.messages += [
             SourceMessage("1", b'"' + b"a" * (1 << 20) + b'"'),
             SourceMessage("2", b"{}"),
         ]
         async with running(read):
             await until(lambda: not server.messages)
-        assert [event["id"] for event in queued_events(door)] == ["2"]
-        await until(lambda: door.history.watermark >= door.store.index)
+        assert [event["id"] for event in queued_events(api_node)] == ["2"]
+        await until(lambda: api_node.history.watermark >= api_node.store.index)
         reasons = {
-            event.event_id: event.reason for event in latest_events(door.history, "default", "t", 9)
+            event.event_id: event.reason
+            for event in latest_events(api_node.history, "default", "t", 9)
         }
         assert reasons == {"1": TOO_LARGE_REASON, "2": ""}

@@ -11,7 +11,7 @@ import pytest
 from engine.core.clock import SystemClock
 from tests.analytics.advice.test_signatures import PUBLISHED
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 BINS = "/api/v1/bins/hooks/-/captures"
 
@@ -19,8 +19,8 @@ BINS = "/api/v1/bins/hooks/-/captures"
 @pytest.fixture
 async def pair(tmp_path):
     """A node on the system clock, with which generated tests sign their requests."""
-    async with scratch_door(tmp_path, clock=SystemClock()) as (door, client):
-        yield door, client
+    async with scratch_api_node(tmp_path, clock=SystemClock()) as (api_node, client):
+        yield api_node, client
 
 
 async def create_bin(client: httpx.AsyncClient, **more: Any) -> str:
@@ -195,7 +195,7 @@ async def test_an_invalid_bin_is_rejected_with_a_reason(
 
 
 async def test_anyone_may_send_to_a_bin_but_reading_needs_permission(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         admin = await issue_key(client, "own", ["developer"], "default")
         response = await client.post("/api/v1/bins", json={"name": "hooks"}, headers=admin)
         path = response.json()["data"]["capture_path"]

@@ -129,7 +129,7 @@ def test_a_burst_is_fully_captured_and_survives_a_restart(tmp_path: Path) -> Non
     assert len(sent) == number
     store = ServedNode(tmp_path)
     try:
-        capture_store = store.door.context.get(request_bins).store
+        capture_store = store.api_node.context.get(request_bins).store
         captures = {
             capture.id: capture for capture in capture_store.latest("default/burst", number + 1)
         }

@@ -14,15 +14,15 @@ JOB = {
 }
 
 
-def test_a_repair_is_previewed_confirmed_and_cancelled(run, served_door, tmp_path):
+def test_a_repair_is_previewed_confirmed_and_cancelled(run, served_api_node, tmp_path):
     (tmp_path / "job.json").write_text(json.dumps(JOB))
     run("job", "create", "-f", str(tmp_path / "job.json"))
     assert "Nothing is outstanding" in run("repair", "a").output
     run("job", "run", "a")
-    view = served_door.store.view
+    view = served_api_node.store.view
     (failed,) = view.open_executions()
-    served_door.begin(failed.id)
-    served_door.finish(failed.id, AttemptOutcome.FAILED)
+    served_api_node.begin(failed.id)
+    served_api_node.finish(failed.id, AttemptOutcome.FAILED)
     assert failed.id in run("run", "outstanding").output
 
     unanswered = run("repair", "a")
@@ -35,7 +35,7 @@ def test_a_repair_is_previewed_confirmed_and_cancelled(run, served_door, tmp_pat
     assert run("run", "repair", "get", repair["id"], "--follow").exit_code == 1
 
 
-def test_one_date_is_run_and_then_marked_as_wrong(run, served_door):
+def test_one_date_is_run_and_then_marked_as_wrong(run, served_api_node):
     job = JOB | {"schedule": "@monthly", "covers": "previous-month"}
     run("apply", "-f", "-", stdin=json.dumps(job))
     refused = run("job", "run", "a", "--date", "today")
@@ -44,14 +44,14 @@ def test_one_date_is_run_and_then_marked_as_wrong(run, served_door):
 
     started = run("job", "run", "a", "--date", "2024-02-01")
     assert started.exit_code == 0, started.output
-    store = served_door.store
+    store = served_api_node.store
     (repair,) = store.view.repairs()
     store.apply(AdvanceRepair(epoch=store.view.epoch, id=repair.id))
     (execution,) = store.view.open_executions()
     assert rfc3339(execution.scheduled_us) == "2024-03-01T00:00:00Z"
     assert run("job", "run", "a", "--date", "2024-02-01", "--wait", "1s").exit_code == 1
-    served_door.begin(execution.id)
-    served_door.finish(execution.id, AttemptOutcome.SUCCESS)
+    served_api_node.begin(execution.id)
+    served_api_node.finish(execution.id, AttemptOutcome.SUCCESS)
 
     assert "needs --date" in run("repair", "a", "--mark-wrong", "--note", "empty").output
     options = ("--mark-wrong", "--note", "empty", "--yes", "--no-wait")

@@ -67,7 +67,7 @@ async def apply_remedy(pipeline, remedy, job, day):
         marked = [item for item in repair["items"] if item["action"] == "mark_done"]
         pipeline.done += [f"{item['job'].partition('/')[2]}/{item['date'][8:]}" for item in marked]
     while any(redrive.state == "running" for redrive in pipeline.view.redrives()):
-        pipeline.door.clock.pass_(1_000_000)
+        pipeline.api_node.clock.pass_(1_000_000)
         pipeline.settle()
 
 

@@ -16,7 +16,7 @@ async def load_twice(pipeline, **fields):
         job["id"], which="all", since="2027-03-11T00:00Z", until="2027-03-13T00:00Z"
     )
     await pipeline.repair(job["id"], since="1d", mark_wrong=True, note="no rows")
-    assert pipeline.door.history.wait_for(pipeline.view.applied_index, 10)
+    assert pipeline.api_node.history.wait_for(pipeline.view.applied_index, 10)
     (metric,) = (await pipeline.call(f"jobs/{job['id']}/metrics"))["metrics"]
     return job, metric
 
@@ -31,7 +31,7 @@ async def test_a_period_has_the_value_of_its_latest_success(pipeline):
     assert [f"{day:%F}" for day in current] == ["2027-03-10", "2027-03-11", "2027-03-12"]
     assert (values_of(current), metric["count"], metric["p50"]) == ((7, 7, 0), 3, 7)
     await pipeline.call(f"jobs/{job['id']}/trigger", {})
-    assert pipeline.door.history.wait_for(pipeline.view.applied_index, 10)
+    assert pipeline.api_node.history.wait_for(pipeline.view.applied_index, 10)
     (metric,) = (await pipeline.call(f"jobs/{job['id']}/metrics"))["metrics"]
     assert (metric["count"], metric["min"]) == (3, 7)
 
@@ -47,6 +47,6 @@ async def test_the_manuals_query_returns_each_days_current_value(pipeline):
     await load_twice(pipeline)
     manual = (ROOT / "docs/monitoring/run-metrics.md").read_text()
     (query,) = re.findall(r"```sql\n(.*?)```", manual, re.DOTALL)
-    pipeline.door.export()
+    pipeline.api_node.export()
     rows = (await pipeline.call("sql", {"sql": query}))["rows"]
     assert rows == [["2027-03-11", 7], ["2027-03-12", 7], ["2027-03-13", 0]]

@@ -18,7 +18,7 @@ def listed(node, **params):
 
 
 def latest_items(node):
-    return [*node.door.store.view.repairs()[-1].items]
+    return [*node.api_node.store.view.repairs()[-1].items]
 
 
 def test_a_stale_preview_starts_nothing_and_is_replaced(node):
@@ -64,9 +64,9 @@ def test_work_that_was_repaired_meanwhile_is_only_repeated_on_request(node):
     assert links(page, "Open that run") == [{"id": record["id"]}]
     assert not {"Mark as done", "Show suggested fixes"} & {*buttons(page)}
     press(form, "Run again")
-    assert not node.door.store.view.is_busy(job["id"])
+    assert not node.api_node.store.view.is_busy(job["id"])
     press(form, "Run anyway")
-    assert node.door.store.view.is_busy(job["id"])
+    assert node.api_node.store.view.is_busy(job["id"])
 
 
 def test_the_job_form_keeps_dependency_options(node):

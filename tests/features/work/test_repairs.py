@@ -301,7 +301,7 @@ async def test_a_payment_that_a_manual_run_may_have_made_needs_force(pipeline):
     pipeline.run_until("11 09:00")
     pipeline.slow = {"pay/all"}
     await pipeline.call("jobs/default/pay/trigger", {})
-    pipeline.door.store.apply(CancelExecution(id=pipeline.view.open_executions()[0].id))
+    pipeline.api_node.store.apply(CancelExecution(id=pipeline.view.open_executions()[0].id))
     assert [work["code"] for work in (await pipeline.repair("pay"))["left_out"]] == ["needs_force"]
 
 
@@ -332,7 +332,7 @@ async def test_a_repair_ends_if_the_rerun_that_it_waits_for_is_cancelled(broken)
     broken.slow = {"extract/11"}
     rerun = await broken.call(f"executions/{await run_of(broken, 'extract')}/replay", {})
     repair = await broken.repair("load", until="2027-03-12")
-    broken.door.store.apply(CancelExecution(id=rerun["replay_execution_id"]))
+    broken.api_node.store.apply(CancelExecution(id=rerun["replay_execution_id"]))
     broken.settle()
     assert states(await broken.call(f"repairs/{repair['id']}")) == ["blocked"]
     broken.slow.clear()

@@ -19,7 +19,7 @@ def served(tmp_path):
 
 
 @pytest.fixture
-def nights(run, served_door):
+def nights(run, served_api_node):
     """Run the nights of 11 and 12 March. Only `plain` has no `covers`."""
     jobs = {
         "extract": {"schedule": "0 2 * * *", "covers": "previous-day"},
@@ -29,7 +29,7 @@ def nights(run, served_door):
     for name, fields in jobs.items():
         document = {"name": name, "url": "http://127.0.0.1:9/", **fields}
         assert run("apply", "-f", "-", stdin=json.dumps(document)).exit_code == 0
-    pipeline = Pipeline(served_door, None)
+    pipeline = Pipeline(served_api_node, None)
     pipeline.run_until("12 09:00")
     return pipeline
 

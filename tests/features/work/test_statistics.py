@@ -5,14 +5,14 @@ from app.node.run_metrics import RunMetrics
 
 async def test_a_mark_as_wrong_is_not_counted(pipeline):
     job = await pipeline.add("load", "0 2 * * *")
-    view, door = pipeline.view, pipeline.door
-    metrics = RunMetrics(view, door.clock, epoch=lambda: view.epoch, jobs_max=10)
-    door.store.subscribe(metrics.on_committed)
+    view, api_node = pipeline.view, pipeline.api_node
+    metrics = RunMetrics(view, api_node.clock, epoch=lambda: view.epoch, jobs_max=10)
+    api_node.store.subscribe(metrics.on_committed)
     pipeline.failing = {"load/11"}
     pipeline.run_until("12 09:00")
 
     async def statistics():
-        assert door.history.wait_for(view.applied_index, 10)
+        assert api_node.history.wait_for(view.applied_index, 10)
         stats = await pipeline.call(f"jobs/{job['id']}/stats?window=7d")
         return stats, [family.samples for family in metrics.collect()]
 

@@ -25,8 +25,8 @@ USER = getpass.getuser()
 
 
 @pytest.fixture
-def machine(door, client, tmp_path, monkeypatch):
-    machine = AdoptedMachine(tmp_path / "web1", door, client)
+def machine(api_node, client, tmp_path, monkeypatch):
+    machine = AdoptedMachine(tmp_path / "web1", api_node, client)
     machine.write("sendmail", f'#!/bin/sh\n{{ echo "$@"; cat; }} >> {machine.root}/mails\n', 0o755)
     monkeypatch.setattr(sendmail, "SENDMAIL", f"{machine.root}/sendmail")
     monkeypatch.setattr(program, "CLAIM_WAIT_S", 0.05)
@@ -40,7 +40,7 @@ async def following(machine, boot_id="web1"):
     if not machine.view.adoptions():
         await machine.register()
         await machine.adopt()
-    link, clock = ClusterClient(["http://127.0.0.1"], None), machine.door.clock
+    link, clock = ClusterClient(["http://127.0.0.1"], None), machine.api_node.clock
     link._clients = {"http://127.0.0.1": httpx.AsyncClient(transport=machine.client._transport)}
     described = Machine(users=("root", "*"), modes=("host",), boot_id=boot_id)
     record = machine.root / "adoption.json"
@@ -71,17 +71,17 @@ def begin(machine, name):
     view, job = machine.view, machine.job(name)
     fire_us = view._state.next_us[job.id]
     claim = Fire(job.id, job.generation, fire_us, fire_us + 60 * SECOND_US)
-    machine.door.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
+    machine.api_node.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
     (run,) = view.open_executions(job.id)
     return run
 
 
 async def fire(machine, name):
     """Run a job's next fire time, and return the finished run."""
-    door, view, run = machine.door, machine.view, begin(machine, name)
+    api_node, view, run = machine.api_node, machine.view, begin(machine, name)
     await until(lambda: not view.execution(run.id))
-    door.history.written_upto(door.store.index)
-    return door.queries.execution(run.id)
+    api_node.history.written_upto(api_node.store.index)
+    return api_node.queries.execution(run.id)
 
 
 async def test_a_new_line_runs_and_is_mailed_unless_cron_runs_it(machine):
@@ -100,7 +100,7 @@ async def test_a_new_line_runs_and_is_mailed_unless_cron_runs_it(machine):
             assert [code for code, _ in machine.alarms()] == ["cron_running"]
         assert (left["status"], left["reason_code"]) == ("skipped", "left_to_cron")
         assert machine.view.loss(machine.job("tick").id) is None
-        machine.door.clock.skip(120)
+        machine.api_node.clock.skip(120)
         selection = {"jobs": ["default/tick"], "which": "all", "since": "3m"}
         repair = await machine.client.post("/api/v1/repairs?dry_run=true", json=selection)
         assert ran["scheduled_time"] in repair.raise_for_status().text
@@ -131,13 +131,13 @@ async def test_edits_made_while_the_worker_was_stopped_apply_to_the_next_boot(ma
 
 async def test_a_silent_exit_is_noted_once_if_it_is_a_condition(machine):
     collector = AlertCollector(machine.view)
-    machine.door.store.subscribe(collector.on_committed)
+    machine.api_node.store.subscribe(collector.on_committed)
     machine.write("etc/cron.d/full", f"* * * * * {USER} echo 10 | grep 99\n")
     machine.write("etc/cron.d/own", f"* * * * * {USER} exit 3\n")
     async with following(machine):
         runs = [await fire(machine, name) for name in ("full", "full", "own")]
     assert [run["status"] for run in runs] == ["success", "success", "failed"]
-    note, failure = collector.after(0, machine.door.clock.now_us())[1]
+    note, failure = collector.after(0, machine.api_node.clock.now_us())[1]
     assert (note.title, note.kind) == ("full ended early on web1", "succeeded")
     assert failure.cause.endswith("job set own 'dispatch.command.success_codes=[0,3]'")
 

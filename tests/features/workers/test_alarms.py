@@ -13,24 +13,24 @@ JOB = {"name": "dump", "schedule": "@yearly", "enabled": True, "dispatch": DISPA
 STRANDED = "1 job in default can no longer run (dump); start it, or another worker with host=db1"
 
 
-def start(door, name):
-    door.store.apply(
+def start(api_node, name):
+    api_node.store.apply(
         RegisterWorker(worker=name, session="s", labels=("host=db1",), version="1", places=1)
     )
 
 
-def stop(door, name):
-    door.store.apply(DismissWorker(worker=name, session="s"))
+def stop(api_node, name):
+    api_node.store.apply(DismissWorker(worker=name, session="s"))
 
 
-def kill(door, name):
-    later_us = door.store.now_us() + MINUTE_US // 3 * 2
-    door.store.log_time.now_us = lambda: later_us
-    door.store.apply(EndLeases(workers=(name,)))
+def kill(api_node, name):
+    later_us = api_node.store.now_us() + MINUTE_US // 3 * 2
+    api_node.store.log_time.now_us = lambda: later_us
+    api_node.store.apply(EndLeases(workers=(name,)))
 
 
-def alarms(door, after_us=2 * MINUTE_US, limit=20, reports_stopped=False):
-    view = door.store.view
+def alarms(api_node, after_us=2 * MINUTE_US, limit=20, reports_stopped=False):
+    view = api_node.store.view
     absent = absent_workers(view, view.now_us + after_us, MINUTE_US)
     return lost_worker_alarms(view, absent, limit, reports_stopped=reports_stopped)
 
@@ -50,49 +50,49 @@ def alarms(door, after_us=2 * MINUTE_US, limit=20, reports_stopped=False):
     ],
 )
 async def test_an_absent_worker_has_an_alarm_until_it_is_replaced(
-    door, client, end, setup, expected
+    api_node, client, end, setup, expected
 ):
     if "job" in setup:
         (await client.post("/api/v1/jobs", json=JOB)).raise_for_status()
     if "scaler" in setup:
         (await client.post("/api/v1/scalers", json={"name": "pool"})).raise_for_status()
     if "spare" in setup:
-        start(door, "spare")
-    start(door, "w1")
-    end(door, "w1")
-    assert not alarms(door, after_us=0, reports_stopped=True)
-    raised = alarms(door, reports_stopped=True)
+        start(api_node, "spare")
+    start(api_node, "w1")
+    end(api_node, "w1")
+    assert not alarms(api_node, after_us=0, reports_stopped=True)
+    raised = alarms(api_node, reports_stopped=True)
     assert [expected in alarm.message for alarm in raised] == [True] * bool(expected)
-    assert alarms(door) == (raised if end is kill else [])
-    start(door, "replacement")
-    assert not alarms(door, reports_stopped=True)
+    assert alarms(api_node) == (raised if end is kill else [])
+    start(api_node, "replacement")
+    assert not alarms(api_node, reports_stopped=True)
 
 
-async def test_a_stopped_worker_is_no_substitute_for_one_that_vanishes(door, client):
+async def test_a_stopped_worker_is_no_substitute_for_one_that_vanishes(api_node, client):
     (await client.post("/api/v1/jobs", json=JOB)).raise_for_status()
-    start(door, "former")
-    stop(door, "former")
-    start(door, "w1")
-    kill(door, "w1")
-    (alarm,) = alarms(door)
+    start(api_node, "former")
+    stop(api_node, "former")
+    start(api_node, "w1")
+    kill(api_node, "w1")
+    (alarm,) = alarms(api_node)
     assert STRANDED in alarm.message
 
 
-async def test_jobs_and_workflows_are_named_only_in_their_own_namespace(door, client):
+async def test_jobs_and_workflows_are_named_only_in_their_own_namespace(api_node, client):
     steps = {"load": {"type": "command", "config": COMMAND}}
     workflow = {"name": "nightly", "namespace": "etl", "enabled": True, "nodes": steps}
     for kind, document in (("jobs", JOB), ("workflows", workflow)):
         response = await client.post(f"/api/v1/{kind}", json=document)
         assert response.is_success, response.text
-    start(door, "w1")
-    kill(door, "w1")
-    named = [(a.namespace, "dump" in a.message, "nightly" in a.message) for a in alarms(door)]
+    start(api_node, "w1")
+    kill(api_node, "w1")
+    named = [(a.namespace, "dump" in a.message, "nightly" in a.message) for a in alarms(api_node)]
     assert named == [("default", True, False), ("etl", False, True)]
 
 
-async def test_workers_beyond_the_limit_are_counted(door):
+async def test_workers_beyond_the_limit_are_counted(api_node):
     for action in (start, kill):
         for name in ("c", "b", "a"):
-            action(door, name)
-    (rest,) = alarms(door, limit=0)
+            action(api_node, name)
+    (rest,) = alarms(api_node, limit=0)
     assert rest.message.startswith("more workers are absent")

@@ -15,15 +15,19 @@ from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.worker_registry import SILENCE_US
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door, scratch_door
 
 ROOT = {"Authorization": "Bearer an-administrator's-key"}
 W1 = "/api/v1/workers/w1"
 
 
 async def pending_run(
-    door: Door, client: httpx.AsyncClient, name: str = "a", headers: Any = None, **fields: Any
+    api_node: ApiNode,
+    client: httpx.AsyncClient,
+    name: str = "a",
+    headers: Any = None,
+    **fields: Any,
 ) -> str:
     """Create a run that waits for a worker with host=db1, and return its ID."""
     command = {"run": "echo", "labels": {"host": "db1"}, **fields.pop("command", {})}
@@ -39,7 +43,7 @@ async def pending_run(
     job = created.json()["data"]["id"]
     run = await client.post(f"/api/v1/jobs/{job}/trigger", headers=headers)
     identity = str(run.json()["data"]["id"])
-    door.begin(identity)
+    api_node.begin(identity)
     return identity
 
 
@@ -61,8 +65,8 @@ def run_report(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
     return {"execution_id": run, "attempt": attempt, "took_us": 1_000, "ran": ran}
 
 
-async def test_a_run_is_claimed_and_reported(door: Door, client: httpx.AsyncClient) -> None:
-    run = await pending_run(door, client)
+async def test_a_run_is_claimed_and_reported(api_node: ApiNode, client: httpx.AsyncClient) -> None:
+    run = await pending_run(api_node, client)
     execution = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
     assert (execution["status"], execution["reason"]) == (
         "pending",
@@ -91,17 +95,19 @@ async def test_a_run_is_claimed_and_reported(door: Door, client: httpx.AsyncClie
     )
 
 
-async def test_a_claim_waits_until_there_is_a_run(door: Door, client: httpx.AsyncClient) -> None:
+async def test_a_claim_waits_until_there_is_a_run(
+    api_node: ApiNode, client: httpx.AsyncClient
+) -> None:
     await join(client)
     poll = asyncio.create_task(claim(client, wait_s=20))
     await asyncio.sleep(0.05)
     assert not poll.done()
-    run = await pending_run(door, client)
+    run = await pending_run(api_node, client)
     handed = await asyncio.wait_for(poll, 15)
     assert [order["execution_id"] for order in handed["orders"]] == [run]
 
 
-async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -> None:
+async def test_a_claim_whose_worker_has_disconnected_gets_no_run(api_node, client) -> None:
     await join(client)
     has_body, is_closed = asyncio.Event(), asyncio.Event()
 
@@ -115,23 +121,23 @@ async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -
                 has_body.set()
             return message
 
-        await door.app(scope, receive_until_closed, send)
+        await api_node.app(scope, receive_until_closed, send)
 
     transport = httpx.ASGITransport(app=server)
     async with httpx.AsyncClient(transport=transport, base_url=client.base_url) as killed:
         poll = asyncio.create_task(claim(killed, wait_s=20))
         await has_body.wait()
         is_closed.set()
-        run = await pending_run(door, client)
+        run = await pending_run(api_node, client)
         assert (await poll)["orders"] == []
-    assert door.store.view.execution(run).status == "pending"
+    assert api_node.store.view.execution(run).status == "pending"
     assert [order["execution_id"] for order in (await claim(client))["orders"]] == [run]
 
 
 async def test_a_worker_is_instructed_to_stop_a_cancelled_run(
-    door: Door, client: httpx.AsyncClient, monkeypatch
+    api_node: ApiNode, client: httpx.AsyncClient, monkeypatch
 ) -> None:
-    run = await pending_run(door, client)
+    run = await pending_run(api_node, client)
     await join(client)
     index = (await claim(client))["index"]
     holds = [[run, 1]]
@@ -165,7 +171,7 @@ async def test_unregistered_workers_and_invalid_requests_are_rejected(
 
 
 async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         secret = {"name": "pg", "value": "s3cret"}
         assert (await client.post("/api/v1/secrets", json=secret, headers=ROOT)).is_success
         role = {"name": "poor", "permissions": ["worker:run"]}
@@ -175,7 +181,7 @@ async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) 
         for name, roles in (("rich", ["worker"]), ("poor", ["poor"])):
             key = await issue_key(client, name, roles)
             path = f"/api/v1/workers/{name}"
-            run = await pending_run(door, client, name, ROOT, command=env)
+            run = await pending_run(api_node, client, name, ROOT, command=env)
             assert (await join(client, path, headers=key)).status_code == 200
             orders = (await claim(client, path, headers=key))["orders"]
             outcomes[name] = [order["secrets"] for order in orders]
@@ -193,10 +199,10 @@ async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) 
 
 
 async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         key = await issue_key(client, "red", ["worker"], "red")
-        blue = await pending_run(door, client, "a", ROOT, namespace="blue")
-        red = await pending_run(door, client, "b", ROOT, namespace="red")
+        blue = await pending_run(api_node, client, "a", ROOT, namespace="blue")
+        red = await pending_run(api_node, client, "b", ROOT, namespace="red")
         await join(client, headers=key)
         orders = (await claim(client, most=5, headers=key))["orders"]
         assert [order["execution_id"] for order in orders] == [red]
@@ -214,11 +220,11 @@ async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) 
 
 
 async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         red, blue = [await issue_key(client, name, ["worker"], name) for name in ("red", "blue")]
         await join(client, headers=red)
         await join(client, "/api/v1/workers/w2", headers=blue)
-        view = door.store.view
+        view = api_node.store.view
         before = [view.worker(name).heard_us for name in ("w1", "w2")]
         for name in ("w1", "w2"):
             await client.post(f"/api/v1/workers/{name}/report", json={}, headers=blue)
@@ -227,37 +233,37 @@ async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
 
 
 async def test_a_worker_waits_for_the_name_of_one_whose_key_was_deleted(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         old, new = [await issue_key(client, name, ["worker"]) for name in ("old", "new")]
         await join(client, headers=old)
         assert (await join(client, headers=new)).json()["error"]["details"][0]["field"] == "name"
         assert (await client.delete("/api/v1/keys/old", headers=bearer(ADMIN))).is_success
         error = (await join(client, headers=new)).json()["error"]
         assert (error["code"], error["details"]) == ("CONFLICT", [])
-        now_us = door.store.log_time.now_us
-        door.store.log_time.now_us = lambda: now_us() + SILENCE_US + 1_000_000
+        now_us = api_node.store.log_time.now_us
+        api_node.store.log_time.now_us = lambda: now_us() + SILENCE_US + 1_000_000
         assert (await join(client, headers=new)).is_success
 
 
 async def test_runs_without_a_matching_worker_are_reported(
-    door: Door, client: httpx.AsyncClient
+    api_node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    await pending_run(door, client)
-    clock = door.store.log_time
+    await pending_run(api_node, client)
+    clock = api_node.store.log_time
     ahead = SILENCE_US + 1_000_000
     now_us = clock.now_us
     clock.now_us = lambda: now_us() + ahead  # type: ignore[method-assign]
-    door.store.apply(Barrier())
-    view = door.store.view
+    api_node.store.apply(Barrier())
+    view = api_node.store.view
     assert [missing.labels for missing in view.missed_workers(view.now_us)] == ["host=db1"]
 
 
-async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client) -> None:
-    await pending_run(door, client)
+async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(api_node, client) -> None:
+    await pending_run(api_node, client)
     await join(client)
     await client.put("/api/v1/workers/idle", json={"session": "s", "labels": {"host": "web"}})
     await claim(client)
-    store = door.store
+    store = api_node.store
     assert list(silent_worker_alarms(store.view)) == []
     later_us = store.now_us() + SILENCE_US + 10_000_000
     store.log_time.now_us = lambda: later_us
@@ -280,12 +286,12 @@ async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client)
         ({"places": 100}, [("w1", 1), ("w1", 1), ("w1", 1), ("w1", 5)]),  # w2 has just died
     ],
 )
-async def test_idle_workers_share_a_burst(door, client, other, claims) -> None:
+async def test_idle_workers_share_a_burst(api_node, client, other, claims) -> None:
     worker = {"session": "s", "labels": {"host": "db1"}, "places": 8}
     await client.put(W1, json=worker)
     await client.put("/api/v1/workers/w2", json=worker | other)
     for number in range(8):
-        await pending_run(door, client, f"job-{number}")
+        await pending_run(api_node, client, f"job-{number}")
     for turn, (name, count) in enumerate(claims, 1):
         handed = await claim(client, f"/api/v1/workers/{name}", turn=turn, most=8)
         assert len(handed["orders"]) == count
@@ -293,7 +299,7 @@ async def test_idle_workers_share_a_burst(door, client, other, claims) -> None:
 
 async def test_a_name_that_is_refused_can_be_released_as_the_refusal_says(tmp_path: Path) -> None:
     clock = SystemClock()
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path)), clock) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path)), clock) as (_, client):
         shop, zebra = [
             await issue_key(client, name, ["worker"], name) for name in ("shop", "zebra")
         ]

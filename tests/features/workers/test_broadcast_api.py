@@ -12,7 +12,7 @@ from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import ROOT, claim, run_report
 from tests.features.workflows.test_api import FakeLeader, response_data
 from tests.kit.access import config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 PATH = "/api/v1/workflows/default/nightly"
 CONFIG = {"run": "true", "labels": {"role": "web"}, "env": {"WORKER": "${{ item }}"}}
@@ -23,14 +23,14 @@ ONCE = {"retry_policy": {"max_attempts": 1}}
 class Cluster(FakeLeader):
     """Leader with workers that use the REST API. Also the clock for the lease checks."""
 
-    def __init__(self, door, client):
-        super().__init__(door)
+    def __init__(self, api_node, client):
+        super().__init__(api_node)
         self.client, self.keys, self.run = client, {}, ""
         self.uptime_us = GRACE_US
-        self.leases = LeaseMonitor("n1", door.store, self, level=lambda: 4, poll_targets=print)
+        self.leases = LeaseMonitor("n1", api_node.store, self, level=lambda: 4, poll_targets=print)
 
     def now_us(self):
-        return self.door.store.now_us()
+        return self.api_node.store.now_us()
 
     def monotonic_us(self):
         return self.uptime_us
@@ -55,7 +55,7 @@ class Cluster(FakeLeader):
 
     async def claim(self, name):
         self.finish()
-        worker = self.door.store.view.worker(name)
+        worker = self.api_node.store.view.worker(name)
         fields = {"turn": worker.turn + 1, "session": worker.session, "most": 9}
         url = f"/api/v1/workers/{name}"
         return (await claim(self.client, url, headers=self.keys.get(name), **fields))["orders"]
@@ -73,7 +73,7 @@ class Cluster(FakeLeader):
 
     async def wait(self, *responding):
         """Advance time beyond the worker silence timeout."""
-        store, log_time = self.door.store, self.door.store.log_time
+        store, log_time = self.api_node.store, self.api_node.store.log_time
         for _ in range(2):
             later_us = store.now_us() + SILENCE_US // 2 + 1_000_000
             log_time.now_us = lambda later_us=later_us: later_us
@@ -83,13 +83,13 @@ class Cluster(FakeLeader):
 
     async def result(self):
         self.finish()
-        assert self.door.history.wait_for(self.door.store.view.applied_index, 60)
+        assert self.api_node.history.wait_for(self.api_node.store.view.applied_index, 60)
         return await response_data(self.client.get(f"{PATH}/runs/{self.run}"))
 
 
 @pytest.fixture
-def cluster(door, client):
-    return Cluster(door, client)
+def cluster(api_node, client):
+    return Cluster(api_node, client)
 
 
 def column(run, field="status"):
@@ -180,8 +180,8 @@ async def test_the_step_fails_if_no_worker_matches(cluster):
 
 
 async def test_only_workers_whose_key_covers_the_namespace_are_selected(tmp_path):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        cluster = Cluster(door, client)
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        cluster = Cluster(api_node, client)
         for name, namespace in (("ours", "default"), ("moved", "default"), ("theirs", "red")):
             cluster.keys[name] = await issue_key(client, name, ["worker"], namespace)
             await cluster.join(name)

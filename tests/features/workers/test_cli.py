@@ -12,8 +12,8 @@ from typer.testing import CliRunner
 
 from app.cli.serve import app
 from engine.model.runs.execution import Status
+from tests.kit.api_node import ApiNode
 from tests.kit.cluster import Node, wait_for
-from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 from tests.kit.workers import WorkerProcess
@@ -67,25 +67,27 @@ def _runs(served: ServedNode, folder: Path) -> list[str]:
 def test_no_run_is_lost_when_workers_are_killed(
     served: ServedNode, run: Run, crew: list[WorkerProcess], tmp_path: Path
 ) -> None:
-    door: Door = served.door
+    api_node: ApiNode = served.api_node
     runs = _runs(served, tmp_path)
 
     def over() -> bool:
         """Start pending attempts as the leader would; return whether all runs have ended."""
-        for execution in door.store.view.open_executions():
+        for execution in api_node.store.view.open_executions():
             if execution.status is Status.PENDING and not execution.wants:
-                door.begin(execution.id)
-        return not door.store.view.open_executions()
+                api_node.begin(execution.id)
+        return not api_node.store.view.open_executions()
 
     over()
     for worker in crew:
-        before = len(door.store.view.open_executions())
-        wait_for(lambda before=before: over() or len(door.store.view.open_executions()) < before)
+        before = len(api_node.store.view.open_executions())
+        wait_for(
+            lambda before=before: over() or len(api_node.store.view.open_executions()) < before
+        )
         worker.kill()
         worker.start()
     wait_for(over, what="all commands are over")
-    door.history.written_upto(door.store.index)
-    executions = [door.queries.execution(run_id) for run_id in runs]
+    api_node.history.written_upto(api_node.store.index)
+    executions = [api_node.queries.execution(run_id) for run_id in runs]
     assert {execution["status"] for execution in executions if execution} == {"success"}
     executed = (tmp_path / "seen").read_text().split()
     assert set(executed) == set(runs), "each ran at least once"

@@ -11,7 +11,7 @@ import pytest
 from engine.logs.frames import Stream, encode_text
 from engine.logs.store import LogId
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 COMMAND = {
     "name": "dump",
@@ -35,7 +35,7 @@ async def test_writing_a_command_job_requires_command_run(
     tmp_path: Path, dispatch: dict[str, Any]
 ) -> None:
     command = COMMAND | {"dispatch": dispatch}
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         developer = await issue_key(client, "dev", ["developer"], "mine")
         refused = await client.post("/api/v1/jobs", json=command, headers=developer)
@@ -54,12 +54,12 @@ async def test_writing_a_command_job_requires_command_run(
 
 
 async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         root = bearer(ADMIN)
         job = await post_ok(client, "jobs", COMMAND, headers=root)
         run = (await post_ok(client, f"jobs/{job['id']}/trigger", {}, headers=root))["id"]
-        door.begin(run)
-        logs, log = door.context.dispatch.logs, LogId(run, 1)
+        api_node.begin(run)
+        logs, log = api_node.context.dispatch.logs, LogId(run, 1)
         logs.append(log, encode_text(b"one\n", 1, Stream.STDOUT))
 
         async def read(headers: dict[str, str] = root, **params: str) -> httpx.Response:
@@ -75,6 +75,6 @@ async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_p
         other = await issue_key(client, "dev", ["developer"], "theirs")
         hidden = await read(other)
         assert (hidden.status_code, "one" in hidden.text) == (404, False)
-        door.finish(run)
+        api_node.finish(run)
         last = (await read(after=second["next"], wait="10s")).json()["data"]
         assert (last["text"], last["status"]) == ("", "success")

@@ -26,8 +26,8 @@ from engine.logs.frames import Stream
 from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import join, pending_run
 from tests.kit.access import ADMIN, config_with_auth
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.commands import ALL
-from tests.kit.door import Door, scratch_door
 from tests.kit.injection import InjectedError
 from tests.kit.sizes import sampled
 
@@ -98,59 +98,59 @@ async def wait_until(condition: Callable[[], Any]) -> None:
         await asyncio.sleep(0.01)
 
 
-async def until(door: Door, run: str, status: str) -> Any:
+async def until(api_node: ApiNode, run: str, status: str) -> Any:
     """Wait for a run to reach a status and return it. Only the test timeout ends the wait."""
-    while (execution := door.store.view.execution(run)) is not None or status != "over":
+    while (execution := api_node.store.view.execution(run)) is not None or status != "over":
         if execution is not None and execution.status == status:
             return execution
         await asyncio.sleep(0.01)
-    door.history.written_upto(door.store.index)
-    return door.queries.execution(run)
+    api_node.history.written_upto(api_node.store.index)
+    return api_node.queries.execution(run)
 
 
 @pytest.mark.parametrize("lost", ["claim", "report", "w1"])
 async def test_each_run_executes_once_whichever_response_is_lost(
-    door: Door, client: httpx.AsyncClient, tmp_path: Path, lost: str, monkeypatch: Any
+    api_node: ApiNode, client: httpx.AsyncClient, tmp_path: Path, lost: str, monkeypatch: Any
 ) -> None:
     monkeypatch.setattr(program, "BACK_OFF_S", (0.01,))
-    runs = [await pending_run(door, client, name) for name in "abc"]
+    runs = [await pending_run(api_node, client, name) for name in "abc"]
     executed: list[str] = []
 
     async def count(order: Order, *_: Any) -> Ran:
         executed.append(order.execution_id)
         return Ran(began=True, exit_status=0)
 
-    edge = Edge(door.app)
+    edge = Edge(api_node.app)
     edge.loses = [lost]
     stop = asyncio.Event()
     serving = asyncio.create_task(
         new_worker(cluster_client(edge), tmp_path / "w", count).serve(stop)
     )
     for run in runs:
-        assert (await until(door, run, "over"))["status"] == "success"
+        assert (await until(api_node, run, "over"))["status"] == "success"
     stop.set()
     await serving
     assert sorted(executed) == sorted(runs)
     assert edge.loses == []
-    assert door.store.view.workers() == [], "it said good-bye"
+    assert api_node.store.view.workers() == [], "it said good-bye"
 
 
 async def test_the_spare_key_replaces_one_that_is_rejected(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, _):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, _):
         url = "http://127.0.0.1"
         link = ClusterClient([url], "rotated", spare_key=ADMIN)
-        link._clients[url]._transport = Edge(door.app)
+        link._clients[url]._transport = Edge(api_node.app)
         with pytest.raises(NoNodeAvailable, match="stored key was rejected"):
             await link.call("GET", "/api/v1/workers", None, dict)
         assert (await link.call("GET", "/api/v1/workers", None, dict))["workers"] == []
 
 
-async def test_a_node_that_is_down_is_skipped(door: Door) -> None:
+async def test_a_node_that_is_down_is_skipped(api_node: ApiNode) -> None:
     class Down(httpx.AsyncBaseTransport):
         async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
             raise httpx.ConnectError("refused")
 
-    link = cluster_client(Down(), Edge(door.app))
+    link = cluster_client(Down(), Edge(api_node.app))
     assert await link.call("GET", "/api/v1/workers", None, dict) == {"workers": [], "missing": []}
     with pytest.raises(Denied):
         await link.call("POST", "/api/v1/workers/w1/claim", {"session": "s", "turn": 1}, dict)
@@ -192,10 +192,10 @@ async def test_each_node_is_tried_once_without_waiting(
 
 
 async def test_a_journaled_result_is_delivered_after_a_worker_restart(
-    door: Door, client: httpx.AsyncClient, tmp_path: Path
+    api_node: ApiNode, client: httpx.AsyncClient, tmp_path: Path
 ) -> None:
-    run = await pending_run(door, client)
-    edge = Edge(door.app)
+    run = await pending_run(api_node, client)
+    edge = Edge(api_node.app)
     ran = asyncio.Event()
 
     async def end(*_: Any) -> Ran:
@@ -214,9 +214,9 @@ async def test_a_journaled_result_is_delivered_after_a_worker_restart(
     worker._journal.close()
     stop = asyncio.Event()
     again = asyncio.create_task(
-        new_worker(cluster_client(Edge(door.app)), tmp_path / "w").serve(stop)
+        new_worker(cluster_client(Edge(api_node.app)), tmp_path / "w").serve(stop)
     )
-    execution = await until(door, run, "over")
+    execution = await until(api_node, run, "over")
     assert (execution["response"], execution["attempts"]) == ("kept", 1)
     stop.set()
     await again
@@ -228,9 +228,9 @@ async def _refuse_connection(_scope: Any, _receive: Any, _send: Any) -> None:
 
 @pytest.mark.parametrize("is_draining", [False, True])
 async def test_a_cancelled_command_is_terminated_and_reported(
-    door: Door, client: httpx.AsyncClient, tmp_path: Path, is_draining: bool
+    api_node: ApiNode, client: httpx.AsyncClient, tmp_path: Path, is_draining: bool
 ) -> None:
-    run = await pending_run(door, client)
+    run = await pending_run(api_node, client)
     started, stop = asyncio.Event(), asyncio.Event()
 
     async def sleep(_order: Order, log, _lease: Any) -> Ran:
@@ -241,32 +241,32 @@ async def test_a_cancelled_command_is_terminated_and_reported(
             log.write(Stream.STDOUT, b"cleaned up")
         raise AssertionError
 
-    worker = new_worker(cluster_client(Edge(door.app)), tmp_path / "w", sleep)
+    worker = new_worker(cluster_client(Edge(api_node.app)), tmp_path / "w", sleep)
     serving = asyncio.create_task(worker.serve(stop))
     await started.wait()
     if is_draining:
         stop.set()
     assert (await client.post(f"/api/v1/executions/{run}/cancel")).status_code == 200
-    execution = await until(door, run, "over")
+    execution = await until(api_node, run, "over")
     assert (execution["status"], execution["response"]) == ("cancelled", "cleaned up")
     stop.set()
     await serving
 
 
 async def test_a_worker_exits_if_its_name_was_taken_while_it_was_disconnected(
-    door: Door, tmp_path: Path, client: httpx.AsyncClient
+    api_node: ApiNode, tmp_path: Path, client: httpx.AsyncClient
 ) -> None:
-    edge = Edge(door.app)
+    edge = Edge(api_node.app)
     first = asyncio.create_task(
         new_worker(cluster_client(edge), tmp_path / "1").serve(asyncio.Event())
     )
-    await wait_until(door.store.view.workers)
-    [original] = door.store.view.workers()
+    await wait_until(api_node.store.view.workers)
+    [original] = api_node.store.view.workers()
     edge.is_cut, stop = True, asyncio.Event()
     second = asyncio.create_task(
-        new_worker(cluster_client(Edge(door.app)), tmp_path / "2").serve(stop)
+        new_worker(cluster_client(Edge(api_node.app)), tmp_path / "2").serve(stop)
     )
-    await wait_until(lambda: door.store.view.worker(original.name).session != original.session)
+    await wait_until(lambda: api_node.store.view.worker(original.name).session != original.session)
     edge.is_cut = False
     with pytest.raises(NameTaken, match="another process"):
         await first
@@ -305,13 +305,13 @@ def quick_renewals(monkeypatch):
 
 @pytest.mark.usefixtures("quick_renewals")
 async def test_a_cut_off_worker_terminates_a_command_that_another_could_repeat(
-    door, client, tmp_path
+    api_node, client, tmp_path
 ):
     script = "trap 'echo terminated > events; exit 1' TERM; touch events; sleep 300 & wait"
     command = {"run": script, "directory": str(tmp_path)}
-    run = await pending_run(door, client, command=command, retry_policy={"max_attempts": 1})
+    run = await pending_run(api_node, client, command=command, retry_policy={"max_attempts": 1})
     await join(client, "/api/v1/workers/w2")
-    edge, events, runner = Edge(door.app), tmp_path / "events", CommandRunner(ALL)
+    edge, events, runner = Edge(api_node.app), tmp_path / "events", CommandRunner(ALL)
     skipped_s = 0.0
 
     async def run_later(order, log, lease):
@@ -322,43 +322,43 @@ async def test_a_cut_off_worker_terminates_a_command_that_another_could_repeat(
         edge.is_cut = True
         skipped_s = SILENCE_US / 1e6 - GRACE_S
         await wait_until(events.read_text)
-        assert door.store.view.execution(run).attempt == 1
+        assert api_node.store.view.execution(run).attempt == 1
         edge.is_cut = False
-        await wait_until(lambda: door.store.view.execution(run).attempt == 2)
-        assert door.store.view.execution(run).failures == 0
+        await wait_until(lambda: api_node.store.view.execution(run).attempt == 2)
+        assert api_node.store.view.execution(run).failures == 0
     runner.close()
 
 
 @pytest.mark.usefixtures("quick_renewals")
-async def test_a_lease_outlasts_a_failover_and_ends_before_the_takeover(door, client, tmp_path):
-    await pending_run(door, client)
+async def test_a_lease_outlasts_a_failover_and_ends_before_the_takeover(api_node, client, tmp_path):
+    await pending_run(api_node, client)
     await join(client, "/api/v1/workers/w2")
-    first, second, command = Edge(door.app), Edge(door.app), PendingCommand()
+    first, second, command = Edge(api_node.app), Edge(api_node.app), PendingCommand()
     before = time.monotonic()
     async with running(new_worker(cluster_client(first, second), tmp_path / "w", command.run)):
         await command.started.wait()
         assert before + 20 < command.lease() < time.monotonic() + SILENCE_US / 1e6 - GRACE_S
         first.is_cut = second.is_cut = True
         await wait_until(lambda: len(second.asked) > 3)
-        lease, heard_us = command.lease(), door.store.view.worker("w1").heard_us
+        lease, heard_us = command.lease(), api_node.store.view.worker("w1").heard_us
         second.is_cut = False
         await wait_until(lambda: command.lease() > lease)
-        assert door.store.view.worker("w1").heard_us > heard_us
+        assert api_node.store.view.worker("w1").heard_us > heard_us
 
 
 @pytest.mark.usefixtures("quick_renewals")
 @pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
 async def test_a_command_has_a_lease_only_while_another_worker_could_repeat_it(
-    door, client, tmp_path, guarantee
+    api_node, client, tmp_path, guarantee
 ):
-    await pending_run(door, client, guarantee=guarantee)
-    edge, command = Edge(door.app), PendingCommand()
+    await pending_run(api_node, client, guarantee=guarantee)
+    edge, command = Edge(api_node.app), PendingCommand()
 
     async def has_lease():
-        heard_us = door.store.view.worker("w1").heard_us
+        heard_us = api_node.store.view.worker("w1").heard_us
         for _ in range(3):  # the first may not be a renewal, and the last may still be in flight
-            await wait_until(lambda us=heard_us: door.store.view.worker("w1").heard_us > us)
-            heard_us = door.store.view.worker("w1").heard_us
+            await wait_until(lambda us=heard_us: api_node.store.view.worker("w1").heard_us > us)
+            heard_us = api_node.store.view.worker("w1").heard_us
         return command.lease() < math.inf
 
     async with running(new_worker(cluster_client(edge), tmp_path / "w", command.run)):
@@ -384,14 +384,14 @@ async def test_a_command_has_a_lease_only_while_another_worker_could_repeat_it(
     ),
 )
 async def test_a_failed_task_is_restarted_and_the_command_continues(
-    door, client, tmp_path, monkeypatch, task, method, is_draining
+    api_node, client, tmp_path, monkeypatch, task, method, is_draining
 ):
     monkeypatch.setattr(program, "CLAIM_WAIT_S", 0.02)
     supervisor = Supervisor()
     supervisor.activate()
-    run = await pending_run(door, client)
+    run = await pending_run(api_node, client)
     command, stop = PendingCommand(), asyncio.Event()
-    worker = new_worker(cluster_client(Edge(door.app)), tmp_path / "w", command.run)
+    worker = new_worker(cluster_client(Edge(api_node.app)), tmp_path / "w", command.run)
     original, calls = getattr(worker, method), []
 
     async def fail_once():
@@ -411,7 +411,7 @@ async def test_a_failed_task_is_restarted_and_the_command_continues(
     await wait_until(lambda: len(calls) > 1 or served.done())
     assert supervisor.restarts()[task] == 1
     command.finish.set()
-    execution = await until(door, run, "over")
+    execution = await until(api_node, run, "over")
     assert (execution["status"], execution["attempts"]) == ("success", 1)
     stop.set()
     await served
@@ -419,15 +419,15 @@ async def test_a_failed_task_is_restarted_and_the_command_continues(
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> Any:
-    async with scratch_door(tmp_path / "node") as opened:
+    async with scratch_api_node(tmp_path / "node") as opened:
         yield opened
 
 
 @pytest.fixture
-def door(pair: tuple[Door, httpx.AsyncClient]) -> Door:
+def api_node(pair: tuple[ApiNode, httpx.AsyncClient]) -> ApiNode:
     return pair[0]
 
 
 @pytest.fixture
-def client(pair: tuple[Door, httpx.AsyncClient]) -> httpx.AsyncClient:
+def client(pair: tuple[ApiNode, httpx.AsyncClient]) -> httpx.AsyncClient:
     return pair[1]

@@ -13,7 +13,7 @@ from msgspec import structs
 from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 
 DUMP = "jobs/shop/dump"
 
@@ -21,8 +21,8 @@ DUMP = "jobs/shop/dump"
 class Shop:
     """The namespace `shop`, with the keys `root` and `ann`, who administers the namespace."""
 
-    def __init__(self, door: Door, client: httpx.AsyncClient):
-        self.door, self.client, self.keys = door, client, {"root": bearer(ADMIN)}
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient):
+        self.api_node, self.client, self.keys = api_node, client, {"root": bearer(ADMIN)}
         self.warnings = ""
 
     async def call(self, user: str, request: str, status: int = 0, /, **body: Any) -> Any:
@@ -40,7 +40,7 @@ class Shop:
         return await self.call("root", "POST jobs", status, **job, dispatch=dispatch)
 
     def options(self) -> dict[str, Any]:
-        job = self.door.store.view.job("shop/dump")
+        job = self.api_node.store.view.job("shop/dump")
         assert job is not None
         assert job.spec.target is not None
         return job.spec.target.options
@@ -48,8 +48,8 @@ class Shop:
 
 @pytest.fixture
 async def shop(tmp_path: Path) -> AsyncIterator[Shop]:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        opened = Shop(door, client)
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        opened = Shop(api_node, client)
         opened.keys["ann"] = await issue_key(client, "ann", ["namespace:admin"], "shop")
         yield opened
 
@@ -84,7 +84,7 @@ async def test_a_team_reruns_a_command_with_more_time_but_no_other_values(shop: 
     await shop.call("root", f"PATCH {DUMP}", inputs=[{"name": "table", "default": "a"}])
     await shop.call("ann", f"POST {DUMP}/trigger", 403, inputs={"table": "b"})
     run = await trigger(shop)
-    shop.door.finish(run)
+    shop.api_node.finish(run)
     rerun = f"POST executions/{run}/replay"
     await shop.call("ann", rerun, 403, change={"timeout": "1h", "options": {"run": "other"}})
     await shop.call("ann", rerun, change={"timeout": "1h"})
@@ -113,7 +113,7 @@ async def test_a_tag_that_selects_a_rule_needs_the_permission(
     await shop.add()
     await shop.call("root", f"PATCH {DUMP}", tags={"tier": "gold"})
     rule = Draft(kind=kind, namespace="", name="gold", body=body)
-    shop.door.store.apply(ApplyResources(save=(rule,)))
+    shop.api_node.store.apply(ApplyResources(save=(rule,)))
     await shop.call("ann", f"PATCH {DUMP}", tags={"other": "tag"})
     assert f"a {kind} selects" in await shop.call("ann", f"PATCH {DUMP}", 403, tags={"tier": "tin"})
 
@@ -122,7 +122,7 @@ async def test_an_edit_cannot_bring_back_a_command_that_was_just_replaced(
     shop: Shop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await shop.add()
-    store, propose = shop.door.store, shop.door.store.propose
+    store, propose = shop.api_node.store, shop.api_node.store.propose
 
     async def after_another_edit(command: Any, **how: Any) -> Any:
         if isinstance(command, UpdateJob) and command.spec.target:
@@ -156,7 +156,7 @@ async def start_worker(shop: Shop, name: str, *namespaces: str) -> None:
 
 async def trigger(shop: Shop) -> str:
     run: str = (await shop.call("ann", f"POST {DUMP}/trigger"))["id"]
-    shop.door.begin(run)
+    shop.api_node.begin(run)
     return run
 
 
@@ -194,7 +194,7 @@ async def test_the_list_holds_for_steps_containers_moves_and_overrides(shop: Sho
     await shop.call("root", "PATCH jobs/free/a", 409, namespace="shop")
     await shop.add(mode="sandbox")
     run = await trigger(shop)
-    shop.door.finish(run)
+    shop.api_node.finish(run)
     rerun = f"POST executions/{run}/replay"
     await shop.call("root", rerun, 409, change={"options": {"mode": "host"}})
     await shop.call("root", rerun, change={"options": {"run": "other"}})
@@ -273,7 +273,7 @@ async def test_a_team_adds_a_worker_that_gets_only_its_runs(shop: Shop) -> None:
     dispatch = {"type": "command", "command": {"run": "dump", "labels": DB1}}
     job = {"name": "dump", "namespace": "zebra", "schedule": "@daily", "dispatch": dispatch}
     await shop.call("root", "POST jobs", **job)
-    shop.door.begin((await shop.call("root", "POST jobs/zebra/dump/trigger"))["id"])
+    shop.api_node.begin((await shop.call("root", "POST jobs/zebra/dump/trigger"))["id"])
     await shop.add(labels=DB1)
     run = await trigger(shop)
     assert await claimed(shop, "own") == [run]

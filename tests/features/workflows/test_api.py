@@ -15,7 +15,7 @@ from engine.state.messages.executions import Begin, RecordExecutions, StartExecu
 from tests.features.workers.test_api import W1, claim, join, run_report
 from tests.features.workers.test_callbacks_api import token
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, scratch_door
+from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.sizes import sampled
 
 NIGHTLY: dict[str, Any] = {
@@ -39,10 +39,10 @@ RETRIES = {"max_attempts": 1}
 class FakeLeader:
     """Test driver that advances workflows like a leader and fakes the targets' responses."""
 
-    def __init__(self, door: Door):
-        self.door = door
-        self.due = DueWorkflowRuns(door.store.view)
-        door.replica.subscribe(self.due.on_committed)
+    def __init__(self, api_node: ApiNode):
+        self.api_node = api_node
+        self.due = DueWorkflowRuns(api_node.store.view)
+        api_node.replica.subscribe(self.due.on_committed)
         self.broken: set[str] = set()
         self.called: list[str] = []
         self.responses = {"extract": "[1, 2]"}
@@ -53,17 +53,17 @@ class FakeLeader:
 
     def advance(self) -> bool:
         """Start the runs and steps that are due. Return False if there are none."""
-        store, view = self.door.store, self.door.store.view
-        prepared = self.door.prepare()
+        store, view = self.api_node.store, self.api_node.store.view
+        prepared = self.api_node.prepare()
         if waiting := [run for run in view.open_executions() if run.starts_at_due_time]:
             begins = tuple(Begin(run.id, run.attempt) for run in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):
             store.apply(command)
-        return bool(self.door.prepare() or prepared or waiting or command)
+        return bool(self.api_node.prepare() or prepared or waiting or command)
 
     def step(self) -> bool:
-        has_advanced, store = self.advance(), self.door.store
+        has_advanced, store = self.advance(), self.api_node.store
         runs = store.view.open_executions()
         running = [run for run in runs if run.status is Status.RUNNING and run.lease is None]
         if running:
@@ -71,7 +71,7 @@ class FakeLeader:
         return has_advanced or bool(running)
 
     def name_of(self, execution: Any) -> str:
-        job = self.door.store.view.sent_by(execution)
+        job = self.api_node.store.view.sent_by(execution)
         assert job is not None
         return job.name.removeprefix("nightly.").removeprefix("a.")
 
@@ -93,8 +93,8 @@ class FakeLeader:
 
 
 @pytest.fixture
-def leader(door: Door) -> FakeLeader:
-    return FakeLeader(door)
+def leader(api_node: ApiNode) -> FakeLeader:
+    return FakeLeader(api_node)
 
 
 async def response_data(request: Any, status: int = 200) -> Any:
@@ -280,7 +280,7 @@ async def test_a_workflow_is_patched_and_deleted(client: httpx.AsyncClient) -> N
 
 
 async def test_a_plan_uses_past_step_durations(
-    client: httpx.AsyncClient, leader: FakeLeader, door: Door
+    client: httpx.AsyncClient, leader: FakeLeader, api_node: ApiNode
 ) -> None:
     waits = {"type": "delay", "config": {"duration": "2h"}}
     later = {"nodes": {**NIGHTLY["nodes"], "wait": waits}, "schedule": "0 2 * * *"}
@@ -299,7 +299,7 @@ async def test_a_plan_uses_past_step_durations(
         client.post(f"/api/v1/workflows/{created['id']}/runs/{run['id']}/nodes/sign/approve")
     )
     leader.finish()
-    assert door.history.wait_for(door.store.view.applied_index, 60)
+    assert api_node.history.wait_for(api_node.store.view.applied_index, 60)
     plan = await response_data(client.post(path, json=document, params={"by": "03:30"}))
     assert plan["unknown"] == []
     assert plan["steps"]["extract"]["usual_ms"] is not None
@@ -318,14 +318,14 @@ async def test_validation_errors_name_their_step(client: httpx.AsyncClient) -> N
 
 
 async def test_a_plain_job_accepts_inputs_only_if_it_uses_them(
-    client: httpx.AsyncClient, door: Door
+    client: httpx.AsyncClient, api_node: ApiNode
 ) -> None:
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/${{ inputs.day }}"}}
     created = await response_data(client.post("/api/v1/jobs", json=job), 201)
     path = f"/api/v1/jobs/{created['id']}/trigger"
     run = await response_data(client.post(path, json={"inputs": {"day": "Mon"}}), 202)
-    FakeLeader(door).advance()
-    execution = door.store.view.execution(run["id"])
+    FakeLeader(api_node).advance()
+    execution = api_node.store.view.execution(run["id"])
     assert execution is not None
     assert execution.change is not None
     assert execution.change.url == "http://h/Mon"
@@ -336,8 +336,8 @@ async def test_a_plain_job_accepts_inputs_only_if_it_uses_them(
 
 
 async def test_writing_running_and_approving_require_permissions(tmp_path: Path) -> None:
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
-        leader = FakeLeader(door)
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
+        leader = FakeLeader(api_node)
         sign = {"type": "approval", "config": {"approvers": ["key:boss"]}}
         document = {"name": "a", "namespace": "mine", "nodes": {"sign": sign}}
         viewer = await issue_key(client, "viewer", ["viewer"], "mine")
@@ -373,7 +373,7 @@ async def test_a_canary_version_runs_its_own_steps(
     step = {"type": "http", "config": {"url": "http://h/step"}}
     workflow = {"name": "nightly", "nodes": {"old": step}, "edges": []}
     await response_data(client.post("/api/v1/workflows", json=workflow), 201)
-    await leader.door.gate.jobs.update(
+    await leader.api_node.gate.jobs.update(
         "default/nightly",
         {
             "name": "nightly",
@@ -471,8 +471,8 @@ async def test_a_worker_reports_the_output_of_a_step(client, leader, ran, output
     assert error in step["error"]
 
 
-async def test_a_completion_callback_passes_on_its_full_output(door, client, leader) -> None:
-    await door.keyring.ready()
+async def test_a_completion_callback_passes_on_its_full_output(api_node, client, leader) -> None:
+    await api_node.keyring.ready()
     nodes = {
         "a": {"type": "http", "config": {"url": "http://h/a", "accepted": {"timeout": "1h"}}},
         "b": {"type": "transform", "config": {"output": "${{ size(steps.a.output) }}"}},
@@ -481,11 +481,11 @@ async def test_a_completion_callback_passes_on_its_full_output(door, client, lea
     workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b"]}
     await response_data(client.post("/api/v1/workflows", json=workflow), 201)
     run = await response_data(client.post(f"{path}/trigger"), 202)
-    door.begin(run["id"])
-    store = door.store
+    api_node.begin(run["id"])
+    store = api_node.store
     store.apply(leader.due.plan(store.now_us(), epoch=store.view.epoch, policies=None))
     step = store.view.flow(run["id"]).steps["a"].execution
-    callback, headers = f"/api/v1/executions/{step}", token(door, step)
+    callback, headers = f"/api/v1/executions/{step}", token(api_node, step)
     await response_data(client.post(f"{callback}/log", content="half done", headers=headers))
     await response_data(
         client.post(f"{callback}/complete", content=str([1] * 9_000), headers=headers)

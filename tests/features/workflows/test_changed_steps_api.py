@@ -22,8 +22,8 @@ class ChangedWorkflows(Workflows):
 
 
 @pytest.fixture
-def workflows(door, client):
-    return ChangedWorkflows(door, client)
+def workflows(api_node, client):
+    return ChangedWorkflows(api_node, client)
 
 
 async def edit(client, **patch):
@@ -109,14 +109,16 @@ async def test_a_step_stays_undone_when_its_compensation_is_removed(workflows, c
 @pytest.mark.slow
 @pytest.mark.parametrize("is_deleted", [False, True])
 @pytest.mark.parametrize(("given", "called"), [({}, ["raw2.csv"]), ({"path": "own"}, [])])
-async def test_computed_defaults_follow_a_changed_input(workflows, door, given, called, is_deleted):
+async def test_computed_defaults_follow_a_changed_input(
+    workflows, api_node, given, called, is_deleted
+):
     await workflows.create(
         CHAIN | {"build": call("${{ inputs.file }}")}, *EDGES, inputs=DAY_AND_PATH
     )
     first = await workflows.start(broken=["check"], inputs=given)
     run = await workflows.resume(first, broken=["check"])
     if is_deleted:
-        delete_run(door, first["id"])
+        delete_run(api_node, first["id"])
     await workflows.resume(run, inputs={"day": "2"})
     assert workflows.called == [*called, "check"]
 
@@ -170,7 +172,7 @@ async def test_a_rerun_of_a_job_keeps_the_work_id(workflows, client):
     await response_data(client.post("/api/v1/jobs", json=job), 201)
     for _ in range(2):
         await client.post("/api/v1/jobs/default/a/trigger")
-        (run,) = workflows.door.store.view.open_executions()
+        (run,) = workflows.api_node.store.view.open_executions()
         workflows.finish()
     assert (await client.get(f"/api/v1/executions/{run.id}")).is_success
     assert (await client.post(f"/api/v1/executions/{run.id}/replay")).is_success
@@ -179,8 +181,8 @@ async def test_a_rerun_of_a_job_keeps_the_work_id(workflows, client):
     assert other != first == repeated
 
 
-async def test_a_preview_does_not_confirm_a_guess_of_a_sensitive_input(workflows, client, door):
-    door.store.view.cipher = door.keyring
+async def test_a_preview_does_not_confirm_a_guess_of_a_sensitive_input(workflows, client, api_node):
+    api_node.store.view.cipher = api_node.keyring
     inputs = [{"name": "pin", "type": "string", "sensitive": True}]
     await workflows.create(CHAIN | {"build": call("${{ inputs.pin }}/b")}, *EDGES, inputs=inputs)
     run = await workflows.start(broken=["check"], inputs={"pin": "1234"})

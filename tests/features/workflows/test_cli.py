@@ -12,16 +12,16 @@ from app.features.resources import stored
 from engine.state.messages.workers import RegisterWorker
 from tests.features.workers.test_broadcast_api import STEP
 from tests.features.workflows.test_api import NIGHTLY, FakeLeader
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 
 
 @pytest.mark.slow
 def test_a_workflow_is_applied_run_restarted_and_approved(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
-    leader, file = FakeLeader(served_door), tmp_path / "nightly.json"
+    leader, file = FakeLeader(served_api_node), tmp_path / "nightly.json"
     file.write_text(json.dumps({"kind": "workflow"} | NIGHTLY))
     assert "created" in run("apply", "-f", str(file)).output
     assert "unchanged" in run("apply", "-f", str(file)).output
@@ -50,7 +50,7 @@ def test_a_workflow_is_applied_run_restarted_and_approved(
     restarted = run("workflow", "resume", "nightly", broke).output.split()[0]
     leader.finish()
     assert leader.called == ["publish"]
-    assert served_door.history.wait_for(served_door.store.view.applied_index, 60)
+    assert served_api_node.history.wait_for(served_api_node.store.view.applied_index, 60)
     runs = json.loads(run("workflow", "runs", "nightly", "--output", "json").output)
     assert [(item["id"], item["status"]) for item in runs] == [
         (restarted, "success"),
@@ -107,12 +107,12 @@ def test_workflow_yaml_keeps_its_comments_and_formatting(
 
 
 def test_the_status_of_a_broadcast_lists_its_workers(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
-    leader, file = FakeLeader(served_door), tmp_path / "nightly.json"
+    leader, file = FakeLeader(served_api_node), tmp_path / "nightly.json"
     file.write_text(json.dumps({"kind": "workflow", "name": "nightly", "nodes": {"rotate": STEP}}))
     run("apply", "-f", str(file))
-    served_door.store.apply(
+    served_api_node.store.apply(
         RegisterWorker(worker="web1", session="s", labels=("role=web",), version="", places=1)
     )
     run("workflow", "run", "nightly")

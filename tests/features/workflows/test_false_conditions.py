@@ -16,8 +16,8 @@ from tests.kit.pipeline import TARGET, open_pipeline
 async def test_only_values_that_are_not_sensitive_are_shown(tmp_path, header, read, used):
     async with open_pipeline(tmp_path) as pipeline:
         view, pipeline.responds = pipeline.view, False
-        view.cipher = pipeline.door.context.keyring
-        await pipeline.door.context.keyring.ready()
+        view.cipher = pipeline.api_node.context.keyring
+        await pipeline.api_node.context.keyring.ready()
         await pipeline.add("login", "@manually", success_condition=f"{read} < 5")
         webhook = {"url": TARGET, "headers": {header: "${{ steps.login." + used + " }}"}}
         nodes = {

@@ -33,7 +33,7 @@ edges:
 
 @pytest.fixture(scope="module")
 def leader(module_node: ServedNode) -> FakeLeader:
-    return FakeLeader(module_node.door)
+    return FakeLeader(module_node.api_node)
 
 
 def create(pages: Pages, name: str, **changes: Any) -> Any:
@@ -46,7 +46,7 @@ def start(pages: Pages, leader: FakeLeader, workflow: str) -> str:
     """Run a workflow as far as it gets, and return the ID of the run."""
     run = pages.client.workflows.trigger(workflow)["id"]
     leader.finish()
-    assert leader.door.history.wait_for(leader.door.store.view.applied_index, 60)
+    assert leader.api_node.history.wait_for(leader.api_node.store.view.applied_index, 60)
     return run
 
 
@@ -377,7 +377,7 @@ def test_a_step_that_is_opened_before_its_run_ends_can_resume_the_run(
 
     client.workflows.approve_step(stored["id"], run, "sign", {})
     leader.finish()
-    assert leader.door.history.wait_for(leader.door.store.view.applied_index, 60)
+    assert leader.api_node.history.wait_for(leader.api_node.store.view.applied_index, 60)
     press(at, "Save and resume")
     (resumed,) = client.workflows.read_run(stored["id"], run)["resumed_as"]
     assert client.workflows.read_run(stored["id"], resumed["id"])["workflow_version"] == 2

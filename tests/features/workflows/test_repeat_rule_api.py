@@ -19,8 +19,8 @@ APPROVAL = {"type": "approval"}
 
 
 @pytest.fixture
-def workflows(door, client):
-    return Workflows(door, client)
+def workflows(api_node, client):
+    return Workflows(api_node, client)
 
 
 async def create(workflows, nodes, *edges, is_nested, **fields):
@@ -97,12 +97,12 @@ async def test_a_partly_successful_fan_out_is_compensated(workflows, broken, und
 @pytest.mark.parametrize("is_nested", [False, True])
 @pytest.mark.parametrize("broken", ["", "x"])
 @pytest.mark.parametrize("step", [APPROVAL, call("slow")])
-async def test_a_users_decision_is_final(workflows, client, door, is_nested, broken, step):
+async def test_a_users_decision_is_final(workflows, client, api_node, is_nested, broken, step):
     await create(workflows, {"step": step, "x": call("x")}, is_nested=is_nested, **TWICE)
     run = await response_data(client.post(f"{PATH}/trigger"), 202)
     while workflows.advance():
         pass
-    inner = door.store.view.flow([*door.store.view.flows()][-1])
+    inner = api_node.store.view.flow([*api_node.store.view.flows()][-1])
     reject = f"workflows/{inner.workflow.id}/runs/{inner.run.id}/nodes/step/reject"
     cancel = f"executions/{inner.steps['step'].execution}/cancel"
     assert (await client.post(f"/api/v1/{reject if step is APPROVAL else cancel}")).is_success

@@ -15,11 +15,11 @@ NOTE = {"note": "done by hand"}
 
 
 @pytest.fixture
-async def workflows(door, client):
+async def workflows(api_node, client):
     job = {"name": "charge", "schedule": "@manually", "webhook": {"url": "http://h/charge"}}
     job |= {"retry_policy": {"max_attempts": 1}, "concurrency": "allow"}
     await response_data(client.post("/api/v1/jobs", json=job), 201)
-    return Workflows(door, client)
+    return Workflows(api_node, client)
 
 
 async def dead_letters(client):
@@ -37,7 +37,7 @@ async def repair(client, run, action):
 
 def finish(workflows, broken=()):
     """Run everything that is due, including redrives and backfills, and return the requests."""
-    store, workflows.broken, workflows.called = workflows.door.store, set(broken), []
+    store, workflows.broken, workflows.called = workflows.api_node.store, set(broken), []
     moment = {"epoch": store.view.epoch, "now": store.now_us()}
     for command in (*plan_redrives(store.view, **moment), *plan_backfills(store.view, **moment)[0]):
         store.apply(command)
@@ -67,10 +67,10 @@ async def test_a_resume_waits_for_a_repair_and_reads_its_output(workflows, clien
     assert workflows.called == ["mail7"]
 
 
-async def test_a_redrive_leaves_a_step_to_the_retry_of_its_workflow(workflows, client, door):
+async def test_a_redrive_leaves_a_step_to_the_retry_of_its_workflow(workflows, client, api_node):
     await workflows.create({"a": CHARGE}, retry_policy={"max_attempts": 2})
     run, workflows.broken = await response_data(client.post(f"{PATH}/trigger"), 202), {"charge"}
-    while door.store.view.execution(run["id"]).attempt == 1:
+    while api_node.store.view.execution(run["id"]).attempt == 1:
         workflows.step()
     (letter,) = await dead_letters(client)
     assert (await client.post(f"/api/v1/executions/{letter}/replay")).status_code == 409
@@ -78,11 +78,11 @@ async def test_a_redrive_leaves_a_step_to_the_retry_of_its_workflow(workflows, c
     assert (finish(workflows), finish(workflows)) == (["charge"], [])
 
 
-async def test_a_pause_holds_a_redrive_that_was_already_proposed(workflows, client, door):
+async def test_a_pause_holds_a_redrive_that_was_already_proposed(workflows, client, api_node):
     await workflows.create({"a": CHARGE})
     await workflows.start(broken=["charge"])
     await repair(client, *await dead_letters(client), "redrive")
-    store = door.store
+    store = api_node.store
     (proposal,) = plan_redrives(store.view, epoch=store.view.epoch, now=store.now_us())
     await response_data(client.post("/api/v1/pauses", json={"scope": "all"}), 201)
     store.apply(proposal)
@@ -101,9 +101,9 @@ async def test_a_step_that_was_marked_as_done_is_not_redriven(workflows, client,
     assert (finish(workflows), finish(workflows), await dead_letters(client)) == ([], [], [])
 
 
-async def test_a_run_is_not_resumed_after_a_backfill_of_its_fire_time(workflows, client, door):
+async def test_a_run_is_not_resumed_after_a_backfill_of_its_fire_time(workflows, client, api_node):
     await workflows.create({"a": call("mail")}, schedule="@daily")
-    backfill = {"from": rfc3339(door.store.now_us() - DAY_US), "which": "all"}
+    backfill = {"from": rfc3339(api_node.store.now_us() - DAY_US), "which": "all"}
     for broken in (["mail"], []):
         await response_data(
             client.post("/api/v1/jobs/default/nightly/backfill", json=backfill), 202
@@ -119,7 +119,7 @@ async def test_a_backfill_does_not_repeat_an_at_most_once_step(workflows, client
     nodes = {"a": call("load"), "b": call("pay", guarantee="at_most_once"), "c": call("mail")}
     await workflows.create(nodes, "a -> b", "b -> c", schedule="@daily")
     url = "/api/v1/jobs/default/nightly/backfill"
-    backfill = {"from": rfc3339(workflows.door.store.now_us() - DAY_US)}
+    backfill = {"from": rfc3339(workflows.api_node.store.now_us() - DAY_US)}
     await response_data(client.post(url, json=backfill | {"which": "all"}), 202)
     finish(workflows, [broken])
     response = await client.post(url, json=backfill)
@@ -161,10 +161,12 @@ async def test_the_steps_after_a_repair_get_their_setup_again(workflows, client,
 
 
 @pytest.mark.parametrize(("action", "refusal"), [("repair", "was repaired"), ("reject", "no fire")])
-async def test_a_backfill_respects_repairs_and_rejections(workflows, client, door, action, refusal):
+async def test_a_backfill_respects_repairs_and_rejections(
+    workflows, client, api_node, action, refusal
+):
     await workflows.create({"a": CHARGE, "b": {"type": "approval"}}, "a -> b", schedule="@daily")
     path = "/api/v1/jobs/default/nightly/backfill"
-    period = {"from": rfc3339(door.store.now_us() - DAY_US)}
+    period = {"from": rfc3339(api_node.store.now_us() - DAY_US)}
     await client.post(path, json=period | {"which": "all"})
     finish(workflows, ["charge"])
     if action == "repair":
@@ -173,7 +175,7 @@ async def test_a_backfill_respects_repairs_and_rejections(workflows, client, doo
         run = await workflows.resume(*(await response_data(client.get(f"{PATH}/runs")))["runs"])
         await client.post(f"{PATH}/runs/{run['id']}/nodes/b/reject")
         finish(workflows)
-    assert door.history.wait_for(door.store.index, 60)
+    assert api_node.history.wait_for(api_node.store.index, 60)
     assert refusal in (await client.post(path, json=period)).text
 
 
@@ -236,11 +238,11 @@ async def test_a_repair_lasts_through_several_resumes(workflows, client):
     assert workflows.called == ["mount", "verify", "unmount"]
 
 
-async def test_a_resume_repeats_what_a_retry_had_discarded(workflows, client, door):
+async def test_a_resume_repeats_what_a_retry_had_discarded(workflows, client, api_node):
     nodes = {name: call(name) for name in "abcz"}
     await workflows.create(nodes, "a -> b: complete", "b -> c", retry_policy={"max_attempts": 2})
     run, workflows.broken = await response_data(client.post(f"{PATH}/trigger"), 202), {"a", "z"}
-    while door.store.view.execution(run["id"]).attempt == 1:
+    while api_node.store.view.execution(run["id"]).attempt == 1:
         workflows.step()
     finish(workflows, ["b"])
     await workflows.resume(run)
@@ -248,10 +250,12 @@ async def test_a_resume_repeats_what_a_retry_had_discarded(workflows, client, do
 
 
 @pytest.mark.parametrize(("action", "status"), [("redrive", 202), ("replay", 409)])
-async def test_a_backfill_and_a_repair_send_a_step_once(workflows, client, door, action, status):
+async def test_a_backfill_and_a_repair_send_a_step_once(
+    workflows, client, api_node, action, status
+):
     await workflows.create({"a": CHARGE}, schedule="@daily")
     path = "/api/v1/jobs/default/nightly/backfill"
-    period = {"from": rfc3339(door.store.now_us() - DAY_US)}
+    period = {"from": rfc3339(api_node.store.now_us() - DAY_US)}
     await client.post(path, json=period | {"which": "all"})
     finish(workflows, ["charge"])
     await repair(client, *await dead_letters(client), action)

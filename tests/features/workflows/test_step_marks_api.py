@@ -5,7 +5,7 @@ import pytest
 from tests.features.workflows.test_api import response_data
 from tests.features.workflows.test_workflow_resume_api import PATH, Workflows, call, states
 from tests.kit.access import config_with_auth, issue_key
-from tests.kit.door import scratch_door
+from tests.kit.api_node import scratch_api_node
 
 TWICE = {"retry_policy": {"max_attempts": 2}}
 SUB = {"type": "sub_workflow", "config": {"workflow": "inner"}}
@@ -13,8 +13,8 @@ APPROVAL = {"type": "approval"}
 
 
 @pytest.fixture
-def workflows(door, client):
-    return Workflows(door, client)
+def workflows(api_node, client):
+    return Workflows(api_node, client)
 
 
 async def mark(workflows, run, action, **body):
@@ -29,11 +29,11 @@ async def mark(workflows, run, action, **body):
 @pytest.mark.slow
 @pytest.mark.parametrize("each", ["", "[1, 2]"])
 @pytest.mark.parametrize("moment", ["running", "failed", "retrying", "ended"])
-async def test_a_run_continues_with_the_given_output(workflows, client, door, moment, each):
+async def test_a_run_continues_with_the_given_output(workflows, client, api_node, moment, each):
     nodes = {"a": call("a", each=each, parallel=1), "b": call("b${{ steps.a.output.n }}")}
     await workflows.create(nodes, "a -> b", **(TWICE if moment == "retrying" else {}))
     workflows.broken = {"a", "b7"}
-    run, view = await response_data(client.post(f"{PATH}/trigger"), 202), door.store.view
+    run, view = await response_data(client.post(f"{PATH}/trigger"), 202), api_node.store.view
     while workflows.advance():
         pass
     while moment != "running" and not view.flow(run["id"]).is_over:
@@ -86,7 +86,7 @@ async def test_steps_that_cannot_be_marked(workflows, client):
     [(["a -> sign"], 200), (["a -> sign: failure"], 403), (["a -> z", "sign -> z"], 403)],
 )
 async def test_only_an_approver_may_make_an_approval_unnecessary(tmp_path, edges, status):
-    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
         boss = await issue_key(client, "boss", ["operator"], "default")
         client.headers.update(await issue_key(client, "operator", ["operator"], "default"))
         nodes = {
@@ -94,7 +94,7 @@ async def test_only_an_approver_may_make_an_approval_unnecessary(tmp_path, edges
             "sign": APPROVAL | {"config": {"approvers": ["key:boss"]}},
             "z": call("z", condition="any_success"),
         }
-        workflows = Workflows(door, client)
+        workflows = Workflows(api_node, client)
         await workflows.create(nodes, *edges)
         url, body = f"{PATH}/runs/{(await workflows.start())['id']}/nodes/a/skip", {"note": "why"}
         assert (await client.post(url, json=body)).status_code == status

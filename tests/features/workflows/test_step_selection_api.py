@@ -18,23 +18,25 @@ def policy(type_):
 
 
 @pytest.mark.parametrize("selector", [{"jobs": ("nightly",)}, {"tags": ("team:etl",)}])
-async def test_alert_rules_and_budgets_cover_a_workflows_own_steps(door, client, selector):
+async def test_alert_rules_and_budgets_cover_a_workflows_own_steps(api_node, client, selector):
     await create_nightly(client)
     rule = RuleSpec.model_construct(**selector)
     budget = BudgetSpec.model_construct(**selector)
     for name, is_selected in {"nightly.load": True, "inner.deep": False}.items():
-        job = door.store.view.job(f"default/{name}")
+        job = api_node.store.view.job(f"default/{name}")
         assert rule.covers(job) == is_selected
         assert budget.covers(job.id, f"default/{name}", job.spec.tags, "") == is_selected
 
 
-async def test_the_costs_of_a_workflow_include_its_steps_under_its_tags(door, client):
+async def test_the_costs_of_a_workflow_include_its_steps_under_its_tags(api_node, client):
     await create_nightly(client)
-    _, requests = await start_nightly(door, client)
+    _, requests = await start_nightly(api_node, client)
     for request in requests:
-        door.finish(request.execution.id)
-    assert door.history.wait_for(door.store.index, 60)
-    ran = versions_run_in(door.history, 0, 1 << 60, [door.store.view.job("default/nightly").id])
+        api_node.finish(request.execution.id)
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    ran = versions_run_in(
+        api_node.history, 0, 1 << 60, [api_node.store.view.job("default/nightly").id]
+    )
     assert {version.name: (version.runs, version.tags) for version in ran} == {
         "nightly.fan": (2, {"team": "etl"}),
         "nightly.load": (1, {"team": "etl"}),
@@ -42,7 +44,7 @@ async def test_the_costs_of_a_workflow_include_its_steps_under_its_tags(door, cl
 
 
 @pytest.mark.slow
-async def test_budgets_and_reports_count_each_run_of_a_workflow_once(door, client):
+async def test_budgets_and_reports_count_each_run_of_a_workflow_once(api_node, client):
     await create_nightly(client)
     foreign = {"name": "pay", "namespace": "bank", "schedule": "@manually"}
     await create(client, "jobs", foreign | {"webhook": HTTP["config"]})
@@ -57,10 +59,10 @@ async def test_budgets_and_reports_count_each_run_of_a_workflow_once(door, clien
         await create(client, "budgets", {"name": name, "amount": 99, "jobs": jobs})
     for path in ("jobs/default/plain/trigger", "workflows/default/outer/trigger"):
         await create(client, path, {})
-        while requests := advance(door):
+        while requests := advance(api_node):
             for request in requests:
-                door.finish(request.execution.id)
-    assert door.history.wait_for(door.store.index, 60)
+                api_node.finish(request.execution.id)
+    assert api_node.history.wait_for(api_node.store.index, 60)
 
     async def cost(path):
         return (await client.get(f"/api/v1/cost/{path}")).json()["data"]
@@ -69,7 +71,7 @@ async def test_budgets_and_reports_count_each_run_of_a_workflow_once(door, clien
         budget["name"]: budget["current_spend"] for budget in (await cost("budgets"))["budgets"]
     }
     assert spent == {"outer": 5, "both": 6, "job": 2}
-    for workflow in (outer["id"], door.store.view.job("default/nightly").id):
+    for workflow in (outer["id"], api_node.store.view.job("default/nightly").id):
         assert (await cost(f"jobs/{workflow}/report"))["total_cost"] == 5
     assert (await cost("summary"))["total_cost"] == 7
 
@@ -83,10 +85,10 @@ async def test_a_policy_for_a_tag_checks_steps_when_they_are_written(client):
     assert refused.json()["error"]["details"][0]["field"].startswith("nodes.load.")
 
 
-async def test_a_policy_for_runs_checks_steps_and_an_exception_covers_them(door, client):
+async def test_a_policy_for_runs_checks_steps_and_an_exception_covers_them(api_node, client):
     await create_nightly(client)
     await create(client, "policies", policy("execution"))
-    view, now_us = door.store.view, door.clock.now_us()
+    view, now_us = api_node.store.view, api_node.clock.now_us()
     refused = await client.post("/api/v1/workflows/default/nightly/trigger")
     assert refused.status_code == 403
     assert view.held_at(view.job("default/nightly"), now_us + 60_000_000)
@@ -95,12 +97,12 @@ async def test_a_policy_for_runs_checks_steps_and_an_exception_covers_them(door,
         client, "exceptions", exception | {"owner": "ann", "until": "2099-01-01T00:00:00Z"}
     )
     await create(client, "exceptions/default/old/-/approve", {})
-    await start_nightly(door, client)
+    await start_nightly(api_node, client)
 
 
 @pytest.mark.parametrize(("namespace", "sent"), [("default", []), ("bank", ["deep.load", "plain"])])
 async def test_a_policy_for_a_workflow_checks_what_it_runs_in_its_namespace(
-    door, client, namespace, sent
+    api_node, client, namespace, sent
 ):
     def runs(name):
         return {"type": "sub_workflow", "config": {"workflow": f"{namespace}/{name}"}}
@@ -114,6 +116,6 @@ async def test_a_policy_for_a_workflow_checks_what_it_runs_in_its_namespace(
     await create(client, "workflows", workflow)
     await create(client, "policies", policy("execution"))
     run = await create(client, "workflows/default/nightly/trigger", {})
-    assert [request.job.name for request in advance(door)] == sent
+    assert [request.job.name for request in advance(api_node)] == sent
     response = await client.get(f"/api/v1/workflows/default/nightly/runs/{run['id']}")
     assert ("policy tls: https-only" in response.text) == (not sent)

@@ -20,12 +20,12 @@ def call(path, **fields):
 class Workflows(FakeLeader):
     """Driver for the workflow `nightly`. A request fails if its path is in `broken`."""
 
-    def __init__(self, door, client):
-        super().__init__(door)
+    def __init__(self, api_node, client):
+        super().__init__(api_node)
         self.client = client
 
     def name_of(self, execution):
-        job = self.door.store.view.sent_by(execution)
+        job = self.api_node.store.view.sent_by(execution)
         return (execution.change.url if execution.change else job.spec.url).rpartition("/")[2]
 
     async def create(self, nodes, *edges, name="nightly", **fields):
@@ -50,8 +50,8 @@ class Workflows(FakeLeader):
 
 
 @pytest.fixture
-def workflows(door, client):
-    return Workflows(door, client)
+def workflows(api_node, client):
+    return Workflows(api_node, client)
 
 
 def states(run):
@@ -116,7 +116,7 @@ async def test_a_sub_workflow_continues_where_it_failed(workflows):
 @pytest.mark.slow
 @pytest.mark.parametrize("attempts", [1, 2])
 async def test_a_cancel_before_a_sub_workflow_continues_keeps_its_progress(
-    workflows, client, door, attempts
+    workflows, client, api_node, attempts
 ):
     """The step is ready but not yet started, in a resumed run or in the run's second attempt."""
     await workflows.create({"a": call("a"), "b": call("b")}, "a -> b", name="inner")
@@ -129,10 +129,10 @@ async def test_a_cancel_before_a_sub_workflow_continues_keeps_its_progress(
     else:
         workflows.broken = {"b"}
         run = await response_data(client.post(f"{PATH}/trigger"), 202)
-        while door.store.view.execution(run["id"]).attempt == 1:
+        while api_node.store.view.execution(run["id"]).attempt == 1:
             workflows.step()
     begin = Begin(run["id"], attempts)
-    door.store.apply(StartExecutions(epoch=door.store.view.epoch, begins=(begin,)))
+    api_node.store.apply(StartExecutions(epoch=api_node.store.view.epoch, begins=(begin,)))
     await response_data(client.post(f"{PATH}/runs/{run['id']}/cancel"))
     workflows.finish()
     await workflows.resume(run)
@@ -179,38 +179,40 @@ async def test_a_step_that_only_an_input_names_keeps_its_output(workflows):
     assert workflows.called == ["mk", "use1"]
 
 
-def delete_run(door, run):
+def delete_run(api_node, run):
     """Remove a run from the history, as a retention rule for its job does."""
-    assert door.history.wait_for(door.store.index, 60)
-    with door.history.cursor() as db:
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    with api_node.history.cursor() as db:
         db.execute("DELETE FROM executions WHERE id = $id", {"id": run})
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("consent", [{"force": True}, {"from": ["sub"]}])
 async def test_a_sub_workflow_whose_run_was_deleted_restarts_only_on_request(
-    workflows, door, consent
+    workflows, api_node, consent
 ):
     await workflows.create({"a": call("a"), "b": call("b")}, "a -> b", name="inner")
     await workflows.create({"sub": {"type": "sub_workflow", "config": {"workflow": "inner"}}})
     run = await workflows.start(broken="b")
-    delete_run(door, run["node_states"]["sub"]["execution_id"])
+    delete_run(api_node, run["node_states"]["sub"]["execution_id"])
     assert "step sub is no longer in the history" in await workflows.rejection(run)
     await workflows.resume(run, **consent)
     assert workflows.called == ["a", "b"]
 
 
-async def test_a_deleted_run_of_an_at_most_once_step_stays_ambiguous(workflows, client, door):
+async def test_a_deleted_run_of_an_at_most_once_step_stays_ambiguous(workflows, client, api_node):
     await workflows.create({"pay": call("pay", guarantee="at_most_once")})
     run = await response_data(client.post(f"{PATH}/trigger"), 202)
     workflows.advance()
-    (step,) = (step for step in door.store.view.open_executions() if step.part)
+    (step,) = (step for step in api_node.store.view.open_executions() if step.part)
     await response_data(client.post(f"{PATH}/runs/{run['id']}/cancel"))
-    delete_run(door, step.id)
+    delete_run(api_node, step.id)
     assert "step pay is at_most_once" in await workflows.rejection(run)
 
 
-async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(workflows, door):
+async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(
+    workflows, api_node
+):
     await workflows.create({"a": call("a")}, name="inner")
     nodes = {
         "pay": call("pay"),
@@ -219,7 +221,7 @@ async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(
     }
     response = await workflows.create(nodes, guarantee="at_most_once")
     assert "another job or workflow: sub" in response.headers["X-Chronos-Warnings"]
-    steps = door.store.view.job("default/nightly").spec.steps
+    steps = api_node.store.view.job("default/nightly").spec.steps
     assert (steps["pay"].guarantee, steps["read"].guarantee) == ("at_most_once", "at_least_once")
 
 
@@ -271,11 +273,13 @@ async def test_an_ambiguous_at_most_once_step_is_repeated_only_by_force(workflow
 
 
 @pytest.mark.slow
-async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(workflows, door):
+async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(workflows, api_node):
     await workflows.create({"fan": call("${{ item }}", each="['a']")})
     await workflows.start()
     for schema, has_records in ((9, False), (SCHEMA, True)):
-        _, tables = unpack(door.history.export_range(0, door.history.watermark, schema=schema), 0)
+        _, tables = unpack(
+            api_node.history.export_range(0, api_node.history.watermark, schema=schema), 0
+        )
         assert ("workflow_records" in tables) is has_records
 
 

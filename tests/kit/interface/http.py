@@ -14,7 +14,7 @@ from app.cli.serve import openapi_text
 from app.config.load import load_config
 from app.console.navigation import find_pages
 from app.node.metrics import GAUGES, Metrics
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 
 SETTINGS = {"server": {"eventbridge": {"sqs": "default/sqs"}}}
 """Turns on the routes that are off by default."""
@@ -63,12 +63,12 @@ def _labels(family):
 @contextmanager
 def _application():
     with tempfile.TemporaryDirectory() as folder:
-        door = Door(Path(folder), load_config(None, SETTINGS))
-        door.start()
+        api_node = ApiNode(Path(folder), load_config(None, SETTINGS))
+        api_node.start()
         try:
-            yield door.app
+            yield api_node.app
         finally:
-            door.stop()
+            api_node.stop()
 
 
 def _is_documented(route):

@@ -25,7 +25,7 @@ from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.incidents import RecordIncidents
 from tests.engine.history.events import make_finding
-from tests.kit.door import Door
+from tests.kit.api_node import ApiNode
 from tests.kit.modules import constant_plugin
 from tests.kit.routes.cases import MODULES, RESOURCES
 from tests.kit.routes.requests import HEARTBEAT, JOB, TEMPLATE, WORKFLOW
@@ -39,14 +39,14 @@ class Data:
     A placeholder that begins with `new_` is created for each request, and any other only once.
 
     Args:
-        door: the node.
+        api_node: the node.
         client: of an administrator.
         folder: for backups and cold storage.
         target: a loopback URL that belongs to the test.
     """
 
-    def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path, target: str):
-        self.door = door
+    def __init__(self, api_node: ApiNode, client: httpx.AsyncClient, folder: Path, target: str):
+        self.api_node = api_node
         self._client = client
         self._shared = {
             "$folder": str(folder),
@@ -54,8 +54,8 @@ class Data:
             "$address": target.removeprefix("http://"),
         }
         self.numbers = itertools.count()
-        self._steps = DueWorkflowRuns(door.store.view)
-        door.replica.subscribe(self._steps.on_committed)
+        self._steps = DueWorkflowRuns(api_node.store.view)
+        api_node.replica.subscribe(self._steps.on_committed)
 
     async def fill(self, value: Any) -> Any:
         """Return a JSON value with its placeholders replaced."""
@@ -93,16 +93,18 @@ class Data:
         await self.call("jobs/$job", {"description": "edited"}, "PATCH")
         await self.fill(["$run", "$workflow_run", "$finding", "$incident", "$heartbeat", "$pause"])
         await self.fill([f"$resource:{kind}" for kind in KINDS])
-        self.door.history.set_jobs_source(CurrentJobs(self.door.store.view, self.door.clock))
+        self.api_node.history.set_jobs_source(
+            CurrentJobs(self.api_node.store.view, self.api_node.clock)
+        )
         self.wait_for_history()
-        assert self.door.history.wait_for_export(self.door.store.view.applied_index, 60)
+        assert self.api_node.history.wait_for_export(self.api_node.store.view.applied_index, 60)
 
     def wait_for_history(self) -> None:
-        assert self.door.history.wait_for(self.door.store.view.applied_index, 60)
+        assert self.api_node.history.wait_for(self.api_node.store.view.applied_index, 60)
 
     async def _finish(self, run: str, outcome: AttemptOutcome) -> str:
-        self.door.begin(run)
-        self.door.finish(run, outcome)
+        self.api_node.begin(run)
+        self.api_node.finish(run, outcome)
         return run
 
     async def new_name(self, kind: str = "") -> str:
@@ -188,7 +190,7 @@ class Data:
 
     async def _start_workflow(self, workflow: str) -> str:
         run = await self.create(f"workflows/{workflow}/trigger")
-        self.door.begin(run)
+        self.api_node.begin(run)
         self._advance_workflows()
         return f"{workflow}/runs/{run}"
 
@@ -200,7 +202,7 @@ class Data:
         return run
 
     def _advance_workflows(self) -> None:
-        store = self.door.store
+        store = self.api_node.store
         while command := self._steps.plan(store.now_us(), epoch=store.view.epoch, policies=None):
             store.apply(command)
 
@@ -213,7 +215,7 @@ class Data:
     async def new_finding(self) -> str:
         identity = f"fin_{next(self.numbers)}"
         finding = replace(make_finding(), id=identity, job_id=await self.new_job())
-        self.door.store.apply(RecordFindings(findings=(finding,)))
+        self.api_node.store.apply(RecordFindings(findings=(finding,)))
         return identity
 
     async def new_incident(self) -> str:
@@ -229,7 +231,7 @@ class Data:
             jobs=(await self.fill("$job"),),
             jobs_total=1,
         )
-        store = self.door.store
+        store = self.api_node.store
         store.apply(RecordIncidents(epoch=store.view.epoch, incidents=(incident,)))
         return incident.id
 
@@ -245,7 +247,7 @@ class Data:
 
     async def module(self) -> str:
         module = constant_plugin("{}", "validate")
-        self.door.plugins.files.store(module)
-        compile_into(self.door.plugins.files, module)  # saves starting the compiler's process
+        self.api_node.plugins.files.store(module)
+        compile_into(self.api_node.plugins.files, module)  # saves starting the compiler's process
         response = await self._client.post("/api/v1/plugins/-/modules", content=module)
         return str(response.json()["data"]["module"])

@@ -26,7 +26,7 @@ ALL = "a b base c d e"
         ("uv.lock", ALL),
         ("docs/reference/openapi.json", ALL),
         ("tests/conftest.py", ALL),
-        ("tests/kit/door.py", ALL),
+        ("tests/kit/api_node.py", ALL),
         ("tests/data/released/commit", ALL),
         ("tests/features/x/cases.py", ALL),
         ("tests/shared/test_base.py", ALL),

@@ -20,8 +20,8 @@ from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.regions import RegionRouter
 from engine.state.messages import Accepted, Command, Committed
 from engine.state.messages.cluster import ClaimLeadership
+from tests.kit.api_node import LogStore
 from tests.kit.clocks import SetClock
-from tests.kit.door import LogStore
 from tests.simulation.mixes.history import MemoryHistory
 from tests.simulation.mixes.node import PlainKeyring
 from tests.simulation.referee import ensure

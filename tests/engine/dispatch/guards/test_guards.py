@@ -45,8 +45,8 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import CreateJobs, UpdateJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets, SwitchTarget
+from tests.kit.api_node import LogStore
 from tests.kit.cluster import wait_for
-from tests.kit.door import LogStore
 from tests.kit.jobs import SECOND, new_job
 
 MILLI = SECOND // 1000

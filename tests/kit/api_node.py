@@ -117,7 +117,7 @@ class LogStore:
         return self.replica.apply(self.index, encode(entry))
 
 
-class Door:
+class ApiNode:
     """The REST API on an in-memory log, with methods that stand in for the dispatcher."""
 
     def __init__(self, data_dir: Path, config: Config | None = None, clock: Clock | None = None):
@@ -384,28 +384,28 @@ class Door:
 
 
 @asynccontextmanager
-async def open_door(
+async def open_api_node(
     data_dir: Path, config: Config | None = None, clock: Clock | None = None
-) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
+) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
     """Yield a running in-memory node, and an in-process client for it.
 
     Its clock starts at a fixed date, unless another is given.
     """
-    door = Door(data_dir, config, clock or FixedStartClock())
-    door.start()
-    transport = httpx.ASGITransport(app=ResponseValidator(door.app))
+    api_node = ApiNode(data_dir, config, clock or FixedStartClock())
+    api_node.start()
+    transport = httpx.ASGITransport(app=ResponseValidator(api_node.app))
     try:
         async with httpx.AsyncClient(transport=transport, base_url="http://127.0.0.1") as client:
-            yield door, client
+            yield api_node, client
     finally:
-        door.stop()
+        api_node.stop()
 
 
 @asynccontextmanager
-async def scratch_door(
+async def scratch_api_node(
     data_dir: Path, config: Config | None = None, clock: Clock | None = None
-) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    """A cheaper `open_door`, for a node whose files are not read after it stops."""
-    async with open_door(data_dir, config, clock) as (door, client):
-        yield door, client
-        door.history.discard()
+) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
+    """A cheaper `open_api_node`, for a node whose files are not read after it stops."""
+    async with open_api_node(data_dir, config, clock) as (api_node, client):
+        yield api_node, client
+        api_node.history.discard()
