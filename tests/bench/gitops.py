@@ -12,8 +12,8 @@ from statistics import median
 from typing import Final
 
 from tests.bench.table import Row
-from tests.features.gitops.test_sync_integration import synced_repository
 from tests.kit.cluster import cluster, wait_for
+from tests.kit.features.gitops import synced_repository
 from tests.kit.git_server import TOKEN, USER, git_server
 from tests.kit.repositories import job
 

@@ -16,9 +16,9 @@ from app.features.tracing.spans import SpanBatchBuilder
 from tests.bench.load import add, cpu_s, each_second
 from tests.bench.sink import Sink
 from tests.bench.table import Row
-from tests.features.tracing.test_export import failed_attempt
 from tests.kit.cluster import Cluster
 from tests.kit.collector import Collector
+from tests.kit.features.tracing import failed_attempt
 
 JOBS = 1_000
 SETTLE_S = 2.5

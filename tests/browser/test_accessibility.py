@@ -9,7 +9,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import Page
 
-from tests.browser.test_console import accessibility_violations
+from tests.kit.browser import accessibility_violations
 from tests.kit.cluster import Node, wait_for
 from tests.kit.console import navigate
 

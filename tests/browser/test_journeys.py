@@ -11,14 +11,9 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import (
-    accessibility_violations,
-    current_accessibility_violations,
-    fill,
-    idle,
-)
+from tests.kit.browser import accessibility_violations, current_accessibility_violations, fill
 from tests.kit.cluster import Node, wait_for
-from tests.kit.console import choose_in_menu
+from tests.kit.console import choose_in_menu, idle
 
 pytestmark = pytest.mark.browser
 

@@ -7,9 +7,8 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import idle
 from tests.kit.cluster import Node, job
-from tests.kit.console import GO_TO, choose_in_menu
+from tests.kit.console import GO_TO, choose_in_menu, idle
 
 pytestmark = pytest.mark.browser
 

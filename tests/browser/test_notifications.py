@@ -8,8 +8,9 @@ import subprocess
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import accessibility_violations, fill, idle
+from tests.kit.browser import accessibility_violations, fill
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import idle
 from tests.kit.mailbox import mailbox
 
 pytestmark = pytest.mark.browser

@@ -6,9 +6,9 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from app.console.widgets.format import clock
-from tests.browser.test_console import accessibility_violations, fill, idle
+from tests.kit.browser import accessibility_violations, fill
 from tests.kit.cluster import Node
-from tests.kit.console import choose_in_menu
+from tests.kit.console import choose_in_menu, idle
 
 pytestmark = pytest.mark.browser
 

@@ -12,8 +12,9 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from engine.core.clock import DAY_US, SECOND_US, SystemClock, rfc3339, to_datetime
-from tests.browser.test_console import accessibility_violations, idle
+from tests.kit.browser import accessibility_violations
 from tests.kit.cluster import Node, job, wait_for
+from tests.kit.console import idle
 from tests.kit.fixtures.browser import opened
 
 pytestmark = pytest.mark.browser

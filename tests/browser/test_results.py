@@ -5,7 +5,7 @@ import json
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.test_console import current_accessibility_violations
+from tests.kit.browser import current_accessibility_violations
 from tests.kit.console import idle, navigate
 from tests.kit.projects import Project, nodes_with_commands
 from tests.kit.result_files import FIGURE, display, image, leave_files, notebook, parquet

@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import current_accessibility_violations
+from tests.kit.browser import current_accessibility_violations
 from tests.kit.cluster import Node, job, wait_for
 from tests.kit.console import choose_in_menu, idle, navigate
 

@@ -17,8 +17,8 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import accessibility_violations, fill
 from tests.contract.importers import kubernetes
+from tests.kit.browser import accessibility_violations, fill
 from tests.kit.cluster import Cluster, Node, job, wait_for
 from tests.kit.console import choose_in_menu, idle, navigate
 from tests.kit.mailbox import mailbox

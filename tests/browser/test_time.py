@@ -7,9 +7,9 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import accessibility_violations, fill, idle
+from tests.kit.browser import accessibility_violations, fill
 from tests.kit.cluster import Node, wait_for
-from tests.kit.console import choose_in_menu
+from tests.kit.console import choose_in_menu, idle
 
 pytestmark = pytest.mark.browser
 

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.test_console import current_accessibility_violations
+from tests.kit.browser import current_accessibility_violations
 from tests.kit.cluster import job
 from tests.kit.console import idle, navigate
 

@@ -4,7 +4,7 @@ import threading
 
 from tests.budgets.counts import per_fire
 from tests.budgets.probe import CallCounter
-from tests.integration.test_http2 import run, serving
+from tests.kit.engine.http2 import run, serving
 from tests.kit.jobs import SECOND
 
 CALLS_PER_FIRE = 80

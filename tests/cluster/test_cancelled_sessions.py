@@ -2,12 +2,12 @@
 
 import json
 from contextlib import closing
-from secrets import token_hex
 
 import pytest
 
 from tests.contract.targets import SECRET, target_of
 from tests.kit.cluster import cluster, wait_for
+from tests.kit.cluster_runs import cancel, create, final_status, status, trigger
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay
 
@@ -34,29 +34,6 @@ def relay(server):
         opened = Relay(loop, server.server.port)
         yield opened
         opened.cut()
-
-
-def create(node, document, **fields):
-    fields |= {"name": f"job-{token_hex(4)}", "dispatch": document["dispatch"]}
-    return node.request("POST", "/api/v1/jobs", json={"schedule": "@every 24h"} | fields)["id"]
-
-
-def trigger(node, job):
-    return node.request("POST", f"/api/v1/jobs/{job}/trigger")["id"]
-
-
-def status(node, run):
-    return node.request("GET", f"/api/v1/executions/{run}")["status"]
-
-
-def final_status(node, run):
-    wait_for(lambda: status(node, run) not in ("pending", "running"))
-    return status(node, run)
-
-
-def cancel(node, run):
-    node.request("POST", f"/api/v1/executions/{run}/cancel")
-    return final_status(node, run)
 
 
 @pytest.mark.parametrize("expected", ["cancelled", "unknown"])

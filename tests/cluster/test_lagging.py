@@ -8,33 +8,18 @@ import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from engine.core.clock import SystemClock
 from engine.history.store import History
 from tests.kit.cluster import Cluster, Node, Target, cluster, job, target, wait_for
+from tests.kit.cluster_runs import BATCH, import_batch
 from tests.kit.history_hash import content_hash
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 RUNS = 3_000
-BATCH = 250
-
-
-def import_batch(start: int) -> dict[str, Any]:
-    """Return a batch of runs to import. Snapshots do not contain their rows."""
-    rows = [
-        {
-            "job_name": f"old-{number % 7}",
-            "completed_at": f"2026-01-{1 + number // 1440:02}T"
-            f"{number // 60 % 24:02}:{number % 60:02}:00Z",
-            "status": "success",
-        }
-        for number in range(start, start + BATCH)
-    ]
-    return {"label": "old", "executions": rows}
 
 
 def generate_load(nodes: Cluster, sink: Target) -> None:

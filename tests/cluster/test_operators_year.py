@@ -12,9 +12,9 @@ from secrets import token_hex
 import pytest
 
 from engine.state.node_leases import TAKEOVER_US
-from tests.cluster.test_cancelled_sessions import cancel, create, final_status, trigger
 from tests.contract.targets import SECRET, target_of
 from tests.kit.cluster import PATIENCE_S, cluster, job, target, wait_for
+from tests.kit.cluster_runs import cancel, create, final_status, trigger
 from tests.kit.machines import open_site
 from tests.kit.workers import WorkerProcess
 

@@ -10,9 +10,9 @@ import pytest
 from engine.core.version import LEVEL
 from engine.raft.membership import read_membership
 from tests.cluster.job_load import check_nothing_missed, start_jobs, wait_until_caught_up
-from tests.features.cluster.test_slips_cluster import wait_for_refusal
-from tests.features.setup.test_maintenance_cluster import ROTATION, control, generated
 from tests.kit.cluster import ROOT, Cluster, job, target, wait_for
+from tests.kit.cluster_runs import wait_for_refusal
+from tests.kit.features.setup import ROTATION, control, generated
 from tests.kit.machines import open_site
 from tests.kit.releases import check_out
 

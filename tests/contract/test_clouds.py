@@ -17,10 +17,10 @@ from engine.dispatch.protocols.aws_lambda import LambdaDispatcher
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome
 from tests.contract.targets import target_of
-from tests.contract.test_dispatchers import DispatchHarness
-from tests.integration.test_http_dispatch import scripted_target
-from tests.integration.test_http_targets import answer, request_headers_of
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatchers import DispatchHarness
+from tests.kit.engine.http_bench import scripted_target
+from tests.kit.engine.http_targets import answer, request_headers_of
 from tests.kit.jobs import SECOND
 
 KEYED = "//AKID:${secret:a}@"

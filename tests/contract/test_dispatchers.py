@@ -6,25 +6,13 @@ import json
 import re
 import threading
 from collections.abc import Iterator
-from typing import Any
 
 import pytest
 
-from engine.core.clock import SystemClock
-from engine.dispatch.dispatcher import Request, TargetRejection, WorkerLimits
-from engine.dispatch.secrets.resolver import Resolver
-from engine.dispatch.secrets.substitution import Secret
-from engine.dispatch.worker import Worker
-from engine.model.connection import Connection
+from engine.dispatch.dispatcher import TargetRejection
 from engine.model.runs.execution import (
     AttemptOutcome,
-    AttemptResult,
-    Execution,
-    Part,
-    Status,
-    Trigger,
 )
-from engine.model.workflows.step_output import parse_output
 from tests.contract.targets import (
     LARGE,
     RESPONSE_LIMIT,
@@ -35,13 +23,12 @@ from tests.contract.targets import (
     wait_for_stray_results,
 )
 from tests.kit.cluster import wait_for
-from tests.kit.jobs import SECOND, known, spec
+from tests.kit.engine.dispatchers import PURE_PYTHON, DispatchHarness
+from tests.kit.jobs import SECOND, spec
 
 RUNS = 100
 STEPS = {"schedule", "prepare", "auth", "request", "response", "complete", "error"}
 
-PURE_PYTHON = {"cloudrun", "command", "grpc", "http", "http_job"}
-"""The protocols whose targets need no other program."""
 
 pytestmark = pytest.mark.parametrize(
     "server",
@@ -65,57 +52,6 @@ def server(
 def target(server: Target) -> Target:
     server.seen.clear()
     return server
-
-
-class DispatchHarness:
-    """A dispatch worker and the results that it has reported."""
-
-    def __init__(self, target: Target) -> None:
-        self.results: list[AttemptResult] = []
-        self.connection = Connection("")
-        self.captures_output = False
-        self.worker = Worker(
-            limits=WorkerLimits(response_bytes_max=RESPONSE_LIMIT),
-            clock=SystemClock(),
-            may_send=lambda: True,
-            on_results=self.results.extend,
-            own=getattr(target, "own", {}),
-            resolver=Resolver(
-                open_secret=lambda _: Secret(SECRET), open_connection=lambda _: self.connection
-            ),
-        )
-        self.worker.start()
-
-    def send(self, execution: str, document: dict[str, Any], attempt: int = 1) -> None:
-        self.worker.submit([self.request(execution, document, attempt)])
-
-    def request(self, execution: str, document: dict[str, Any], attempt: int = 1) -> Request:
-        job = known(f"job_{execution}", spec("a", **document))
-        run = Execution(
-            id=execution,
-            job_id=job.id,
-            job_version=1,
-            trigger=Trigger.SCHEDULE,
-            scheduled_us=1,
-            status=Status.RUNNING,
-            attempt=attempt,
-            part=Part("exe_run", "a") if self.captures_output else None,
-            captures_output=self.captures_output,
-        )
-        return Request(execution=run, job=job)
-
-    def one(self, document: dict[str, Any]) -> AttemptResult:
-        self.send("exe_1", document)
-        wait_for(lambda: self.results)
-        return self.results[0]
-
-    def output(self, document: dict[str, Any]) -> Any:
-        """Run a job as a workflow step that succeeds, and return the value that it passes on."""
-        self.captures_output = True
-        self.results.clear()
-        result = self.one(document)
-        assert result.error == ""
-        return parse_output(result.output)
 
 
 @pytest.fixture

@@ -5,8 +5,8 @@ import shlex
 import pytest
 
 from tests.contract.targets import target_of
-from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatchers import DispatchHarness
 from tests.kit.jobs import SECOND
 
 pytestmark = pytest.mark.external

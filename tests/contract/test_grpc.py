@@ -15,9 +15,9 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.model.connection import Connection
 from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets.grpc import GrpcTarget, target
-from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatchers import DispatchHarness
 from tests.kit.jobs import SECOND
 from tests.kit.servers.grpc import TOKEN, GrpcServer, service_descriptors
 

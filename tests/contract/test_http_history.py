@@ -6,11 +6,11 @@ from urllib.parse import unquote
 
 import pytest
 
-from tests.integration.test_http2 import results, run, submit
-from tests.integration.test_http_targets import working
 from tests.kit.certificates import Authority
 from tests.kit.cluster import HTTP, PATIENCE_S, Cluster, job, wait_for
 from tests.kit.counting_target import CountingTarget
+from tests.kit.engine.http2 import results, run, submit
+from tests.kit.engine.http_targets import working
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay
 from tests.kit.servers.nginx import REQUESTS_PER_CONNECTION, Nginx

@@ -18,7 +18,7 @@ from app.features.imports.importers.importer import ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
 from app.formats.document import parse
 from engine.core.errors import InvalidDocument
-from tests.contract.test_importers import DATA, sample_of
+from tests.kit.features.importers import DATA, sample_of
 
 IRRELEVANT = {
     "cloud-scheduler": r"maxDoublings$",

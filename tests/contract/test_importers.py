@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import AsyncIterator
-from importlib import import_module
 from pathlib import Path
-from types import ModuleType
-from typing import Any
 
 import httpx
 import pytest
@@ -19,10 +16,10 @@ from app.features.imports.importers.report import ExistingJobs, plan_import, rea
 from engine.core import limits
 from engine.core.errors import InvalidDocument
 from tests.kit.api_node import ApiNode, open_api_node
+from tests.kit.features.importers import DATA, create_connections, run_import, sample_of
 
 pytestmark = pytest.mark.slow
 
-DATA = Path(__file__).parents[1] / "data" / "imports"
 NAMES = importers.names()
 MANY = 300
 VALUES = 25
@@ -33,26 +30,6 @@ NOW = 1_800_000_000_000_000
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[ApiNode, httpx.AsyncClient]]:
     async with open_api_node(tmp_path) as opened:
         yield opened
-
-
-def sample_of(name: str) -> ModuleType:
-    return import_module(f"tests.contract.importers.{name.replace('-', '_')}")
-
-
-async def create_connections(client: httpx.AsyncClient, sample: ModuleType) -> None:
-    """Create the connections that the sample's jobs use."""
-    for connection in getattr(sample, "CONNECTIONS", ()):
-        assert (await client.post("/api/v1/connections", json=connection)).status_code == 201
-
-
-async def run_import(
-    client: httpx.AsyncClient, name: str, data: bytes, **params: Any
-) -> dict[str, Any]:
-    options = getattr(sample_of(name), "OPTIONS", {})
-    response = await client.post(f"/api/v1/imports/{name}", content=data, params=options | params)
-    assert response.status_code == 200, response.text
-    result: dict[str, Any] = response.json()["data"]
-    return result
 
 
 @pytest.mark.parametrize("name", NAMES)

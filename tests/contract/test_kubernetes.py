@@ -20,8 +20,8 @@ from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.contract.targets import SECRET
 from tests.contract.targets.kubernetes import KubernetesTarget, target
-from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatchers import DispatchHarness
 from tests.kit.imports import plan
 from tests.kit.jobs import SECOND
 from tests.kit.servers.helm import ALL, CHART, helm, of_kind, rendered

@@ -14,8 +14,8 @@ from engine.dispatch import pooling
 from engine.dispatch.remote import reconciler
 from engine.model.runs.execution import AttemptOutcome
 from tests.contract.targets import target_names, target_of, wait_for_stray_results
-from tests.contract.test_dispatchers import PURE_PYTHON, DispatchHarness
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatchers import PURE_PYTHON, DispatchHarness
 from tests.kit.jobs import SECOND
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay

@@ -22,8 +22,8 @@ from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets import SECRET, target_of
 from tests.contract.targets.sql import Database
-from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatchers import DispatchHarness
 from tests.kit.jobs import SECOND
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay

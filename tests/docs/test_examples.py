@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -14,69 +13,22 @@ import typer
 import yaml
 from rich.text import Text
 from typer._click.exceptions import MissingParameter, NoArgsIsHelpError
-from typer.main import get_command
 
-from app.cli.main import app as chronosctl
-from app.cli.serve import app as chronos
 from app.config.load import config_model
 from app.formats.document import parse
 from app.node.event_stream import KINDS as EVENT_KINDS
 from engine.model.jobs.document import parse_job
 from engine.model.kinds import KINDS
-from tests.kit.owners import was_deleted
+from tests.kit.manual import KIND_OF, PROGRAMS, calls, check
 
 ROOT = Path(__file__).parents[2]
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
-PROGRAMS = {"chronosctl": get_command(chronosctl), "chronos": get_command(chronos)}
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 INLINE = re.compile(r"`((?:chronosctl|chronos) [^`]+)`")
-KIND_OF = {"autoscaler": "scaler", "on-call": "rota"}
-"""The resource kinds whose commands have another name."""
-SHELL_OPERATORS = frozenset("();<>|&")
-COMMAND_PREFIX = re.compile(r"[A-Z_]+=.*|[\d*/,-]+")
-"""What may precede a command on its line: variable assignments or crontab fields."""
 
 
 def named(page: Path) -> str:
     return str(page.relative_to(ROOT))
-
-
-def calls(line: str) -> Iterator[list[str]]:
-    """Yield the arguments of each `chronos` or `chronosctl` command in a line."""
-    reader = shlex.shlex(re.sub(r"<(\w+)>", r"\1", line), posix=True, punctuation_chars=True)
-    reader.whitespace_split = True
-    arguments: list[str] = []
-    for token in [*reader, ";"]:
-        if not SHELL_OPERATORS.issuperset(token):
-            arguments.append(token)
-            continue
-        while arguments and COMMAND_PREFIX.fullmatch(arguments[0]):
-            arguments.pop(0)
-        if (
-            len(arguments) > 1
-            and Path(arguments[0]).name in PROGRAMS
-            and "..." not in " ".join(arguments)
-        ):
-            yield arguments
-        arguments = []
-
-
-def check(words: list[str]) -> None:
-    """Parse a command line, raising the usage error that the program would raise."""
-    if was_deleted(" ".join(words)):
-        return
-    name, *rest = words
-    command, context = PROGRAMS[Path(name).name], None
-    while True:
-        try:
-            context = command.make_context(name, rest, parent=context)
-        except typer.Exit:  # an eager option such as --version
-            return
-        if not hasattr(command, "resolve_command"):
-            return
-        name, command, rest = command.resolve_command(
-            context, [*context._protected_args, *context.args]
-        )
 
 
 @pytest.mark.convention

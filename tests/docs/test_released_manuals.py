@@ -13,10 +13,9 @@ from app.config.load import config_model
 from app.formats.document import parse
 from engine.model.jobs.document import parse_job
 from engine.model.kinds import KINDS
-from tests.docs.test_examples import KIND_OF, calls, check
-from tests.docs.test_walkthroughs import follow_page
 from tests.docs.walkthrough import Walkthrough
 from tests.kit.fixtures.cli import server
+from tests.kit.manual import KIND_OF, calls, check, follow_page
 from tests.kit.releases import FOLDER, recorded
 
 pytestmark = pytest.mark.slow

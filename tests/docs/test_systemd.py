@@ -2,22 +2,11 @@
 
 import re
 import subprocess
-from pathlib import Path
 
 import pytest
 
 from app.config.sections import CommandSettings
-
-ROOT = Path(__file__).parents[2]
-
-
-def directives(unit):
-    text = (ROOT / "data/deploy/systemd" / unit).read_text().replace("\\\n", " ")
-    return dict(re.findall(r"^(\w+)=(.*)$", text, re.MULTILINE))
-
-
-def postrotate_commands():
-    return re.findall(r"postrotate\s+(.*)", (ROOT / "docs/monitoring/logging.md").read_text())
+from tests.kit.manual import ROOT, directives, postrotate_commands
 
 
 @pytest.mark.parametrize(

@@ -12,29 +12,16 @@ from msgspec import UNSET, structs
 
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.http.async_targets import Callback, NoCallbacks
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
-from tests.integration.test_http_dispatch import request, scripted_target, way
-from tests.integration.test_http_targets import answer
 from tests.kit.cluster import wait_for
+from tests.kit.engine.http_bench import request, scripted_target, way
+from tests.kit.engine.http_targets import answer
+from tests.kit.features.workers import TOKEN, ReversingCallbacks
 from tests.kit.jobs import SECOND
 
 __all__ = ["way"]
-
-TOKEN = "t0ken-of-this-attempt"
-
-
-class ReversingCallbacks(NoCallbacks):
-    def for_attempt(self, execution_id: str, attempt: int) -> Callback:
-        return Callback(f"http://node/{execution_id}/{attempt}", TOKEN)
-
-    def seal(self, url: str) -> str:
-        return url[::-1]
-
-    def open(self, sealed: str) -> str:
-        return sealed[::-1]
 
 
 def test_an_accepted_attempt_stays_open_until_its_status_reports_completion() -> None:

@@ -10,9 +10,9 @@ from app.client.actors import done_by
 from engine.core.clock import DAY_US, HOUR_US, rfc3339
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.executions import Fire, Skip, StartExecutions
-from tests.integration.test_forecast_agreement import data
-from tests.integration.test_upcoming_runs import NIGHTLY, NIGHTS, NOW_US, TONIGHT_US, Cluster
-from tests.integration.test_upcoming_runs import cluster as cluster
+from tests.kit.features.forecasts import data
+from tests.kit.features.upcoming_runs import NIGHTLY, NIGHTS, NOW_US, TONIGHT_US, Cluster
+from tests.kit.features.upcoming_runs import cluster as cluster
 
 FRIDAYS = "0 3 * * 5"
 """`NOW_US` is on a Wednesday."""

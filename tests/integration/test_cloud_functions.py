@@ -17,10 +17,9 @@ from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from tests.integration.test_async_targets import ReversingCallbacks
-from tests.integration.test_http_connections import working
-from tests.integration.test_http_dispatch import request
 from tests.kit.cluster import wait_for
+from tests.kit.engine.http_bench import request, working
+from tests.kit.features.workers import ReversingCallbacks
 from tests.kit.jobs import SECOND
 from tests.kit.servers.clouds import CLIENT, RESOURCE, SECRET, Clouds
 

@@ -12,9 +12,9 @@ import pytest
 
 from engine.core.clock import SystemClock, to_datetime
 from engine.core.system.processes import descendants, send
-from tests.docs.test_systemd import directives, postrotate_commands
 from tests.kit.cluster import ROOT, cluster, wait_for
 from tests.kit.command_jobs import RecordedCommand, ended
+from tests.kit.manual import directives, postrotate_commands
 from tests.kit.workers import WorkerProcess
 
 pytestmark = pytest.mark.slow

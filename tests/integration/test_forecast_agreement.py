@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import httpx
 import numpy as np
@@ -18,6 +18,7 @@ from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, from_datetime, rfc3339
 from engine.state.messages.models import RecordModels
 from engine.timing.parse import parse_schedule
 from tests.kit.api_node import ApiNode
+from tests.kit.features.forecasts import data
 
 TODAY = datetime.fromisoformat("2031-03-31T00:00Z")
 """A Monday and the last day of a month."""
@@ -69,12 +70,6 @@ SHAPES = {
     "moved": Shape(lambda at: 80 if at.hour > 12 else 10, "0 6,18 * * *", "0 7,19 * * *"),
     "monthly": Shape(lambda _: 180, "0 13 L * *", days=400),
 }
-
-
-async def data(client: httpx.AsyncClient, path: str, **query: Any) -> Any:
-    response = await client.get(f"/api/v1/{path}", params=query)
-    assert response.is_success, response.text
-    return response.json()["data"]
 
 
 async def add_job(api_node: ApiNode, client: httpx.AsyncClient, name: str, shape: Shape) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 from collections.abc import Iterator
 from pathlib import Path
@@ -11,50 +10,18 @@ from typing import Any
 import pytest
 
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from tests.integration.test_http_dispatch import SECRET, Bench, request
-from tests.integration.test_http_targets import working
-from tests.kit.certificates import Authority
-from tests.kit.cluster import free_ports, wait_for
+from tests.kit.cluster import wait_for
+from tests.kit.engine.http2 import results, run, serving, submit
+from tests.kit.engine.http_bench import SECRET, Bench
 from tests.kit.servers.http2 import Site
 
 SUCCESS, TIMEOUT = AttemptOutcome.SUCCESS, AttemptOutcome.TIMEOUT
-
-
-@contextlib.contextmanager
-def serving(folder: Path, *versions: str) -> Iterator[tuple[Site, Bench]]:
-    """Yield a server with the given ALPN protocols and a worker that trusts it."""
-    authority = Authority(folder / "certificates")
-    site = Site(*free_ports(1), authority.issue("site"), list(versions))
-    with contextlib.closing(site), working(ca_file=authority.file) as bench:
-        yield site, bench
 
 
 @pytest.fixture
 def pair(tmp_path: Path) -> Iterator[tuple[Site, Bench]]:
     with serving(tmp_path, "h2", "http/1.1") as site_and_bench:
         yield site_and_bench
-
-
-def run(bench: Bench, url: str, *names: str, **fields: Any) -> dict[str, AttemptResult]:
-    """Start attempts together and return their results by run ID."""
-    submit(bench, url, *names, **fields)
-    return results(bench, *names)
-
-
-def submit(bench: Bench, url: str, *names: str, **fields: Any) -> None:
-    webhook = {"url": url} | fields.pop("webhook", {})
-    bench.worker.submit([request(name, webhook=webhook, **fields) for name in names])
-
-
-def results(bench: Bench, *names: str) -> dict[str, AttemptResult]:
-    def known() -> dict[str, AttemptResult] | None:
-        arrived = {
-            result.execution_id: result for result in bench.results if result.execution_id in names
-        }
-        return arrived if len(arrived) == len(names) else None
-
-    by_run: dict[str, AttemptResult] = wait_for(known)
-    return by_run
 
 
 def response_detail(result: AttemptResult) -> dict[str, Any]:

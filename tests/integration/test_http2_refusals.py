@@ -14,9 +14,9 @@ from h2.errors import ErrorCodes
 from h2.events import RequestReceived
 
 from engine.dispatch.http.resending import CROSSING_US_MAX
-from tests.integration.test_http2 import run
-from tests.integration.test_http_targets import GOOD, working
 from tests.kit.certificates import Authority
+from tests.kit.engine.http2 import run
+from tests.kit.engine.http_targets import GOOD, working
 
 LATE_S = 1.2 * CROSSING_US_MAX / 1e6
 

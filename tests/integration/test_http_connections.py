@@ -10,67 +10,24 @@ import ssl
 import threading
 import time
 from collections.abc import Iterator
-from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any
 
 import jwt
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from engine.core.errors import ChronosError
-from engine.dispatch.http.outbound import HttpSettings
-from engine.dispatch.protocols.http import HttpDispatcher
-from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from tests.integration.test_http_dispatch import Bench, request, scripted_target
-from tests.integration.test_http_targets import GOOD, answer, request_headers_of
+from engine.model.runs.execution import AttemptOutcome
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
-from tests.kit.jobs import SECOND
+from tests.kit.engine.http_bench import request, scripted_target, working
+from tests.kit.engine.http_targets import GOOD, answer, request_headers_of
 from tests.kit.tokens import ID, SECRET, token_server
 
 SUCCESS, FAILED = AttemptOutcome.SUCCESS, AttemptOutcome.FAILED
 CANARY = "c4n4ry-0f-a-connection"
-
-
-class ConnectionBench(Bench):
-    """A worker with a single connection, `default/api`, which tests can replace."""
-
-    def __init__(self, server: Connection, secrets: dict[str, Secret], **settings: Any):
-        self.server = server
-
-        def opened(name: str) -> Connection:
-            if name != "default/api":
-                raise ChronosError(f"there is no connection {name}")
-            return self.server
-
-        http = partial(HttpDispatcher, settings=HttpSettings(**settings))
-        super().__init__(
-            own={"http": http}, open_secret=secrets.__getitem__, open_connection=opened
-        )
-
-    def run(self, name: str = "exe_1", **webhook: Any) -> AttemptResult:
-        """Run one attempt through the connection and return its result."""
-        before = len(self.results)
-        webhook = {"connection": "api", "url": "/run", **webhook}
-        self.worker.submit([request(name, webhook=webhook, timeout="20s")])
-        wait_for(lambda: len(self.results) > before)
-        return self.results[-1]
-
-
-@contextlib.contextmanager
-def working(
-    server: Connection, secrets: dict[str, Secret] | None = None, **settings: Any
-) -> Iterator[ConnectionBench]:
-    bench = ConnectionBench(server, secrets or {}, **settings)
-    try:
-        yield bench
-    finally:
-        bench.worker.stop(SECOND)
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,7 @@
 """Tests of HTTP attempts against healthy, failing, slow and broken local targets."""
 
+# ruff: noqa: F811  # a fixture is imported
+
 from __future__ import annotations
 
 import contextlib
@@ -7,32 +9,27 @@ import json
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from types import MappingProxyType
 from typing import Any
 
 import psutil
 import pytest
 from msgspec import structs
 
-from engine.core.clock import SystemClock
-from engine.dispatch.dispatcher import MakeDispatcher, Request, WorkerLimits
-from engine.dispatch.secrets.resolver import Resolver
-from engine.dispatch.secrets.substitution import (
-    OpenConnection,
-    OpenSecret,
-    no_connections,
-    no_secrets,
-)
-from engine.dispatch.worker import Worker
-from engine.model.egress import EgressPolicy
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.dispatch.dispatcher import Request
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.kit.cluster import free_ports, wait_for
-from tests.kit.jobs import SECOND, known, spec
-
-SECRET = "s3cr3t-token"
+from tests.kit.engine.http_bench import (
+    OK,
+    SECRET,
+    Bench,
+    request,
+    scripted_target,
+    way,  # noqa: F401
+)
+from tests.kit.jobs import SECOND
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -94,74 +91,11 @@ def target() -> Iterator[str]:
     server.server_close()
 
 
-class Bench:
-    """A dispatch worker and the results that it produced."""
-
-    def __init__(
-        self,
-        may_send: Callable[[], bool] = lambda: True,
-        own: Mapping[str, MakeDispatcher] = MappingProxyType({}),
-        open_secret: OpenSecret = no_secrets,
-        open_connection: OpenConnection = no_connections,
-        reach: EgressPolicy | None = None,
-        **limits: int,
-    ) -> None:
-        self.results: list[AttemptResult] = []
-        self.worker = Worker(
-            limits=WorkerLimits(**limits),
-            clock=SystemClock(),
-            may_send=may_send,
-            on_results=self.results.extend,
-            own=own,
-            resolver=Resolver(
-                open_secret=open_secret, open_connection=open_connection, reach_of=lambda _: reach
-            ),
-        )
-        self.worker.start()
-
-    def one(self, **fields: Any) -> AttemptResult:
-        self.worker.submit([request("exe_1", **fields)])
-        wait_for(lambda: self.results)
-        return self.results[0]
-
-
-@pytest.fixture(params=["plain", "libcurl"], autouse=True)
-def way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Select the built-in client or libcurl.
-
-    libcurl handles all requests when a proxy is set, so set one that applies to no host.
-    """
-    # On a busy machine, an immediate close can be noticed late.
-    monkeypatch.setattr("engine.dispatch.http.resending.CROSSING_US_MAX", 60 * SECOND)
-    if request.param == "libcurl":
-        monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
-        monkeypatch.setenv("no_proxy", "*")
-    return str(request.param)
-
-
 @pytest.fixture
 def bench() -> Iterator[Bench]:
     instance = Bench()
     yield instance
     instance.worker.stop(SECOND)
-
-
-def request(execution: str, *, scheduled_us: int = 1, **fields: Any) -> Request:
-    webhook = {"method": "POST", "body": "{}", **fields.pop("webhook")}
-    job = known(
-        "job_1",
-        spec("a", webhook=webhook, **fields),
-        version=hash(json.dumps([webhook, fields])) % 10**9,
-    )
-    run = Execution(
-        id=execution,
-        job_id=job.id,
-        job_version=1,
-        trigger=Trigger.SCHEDULE,
-        scheduled_us=scheduled_us,
-        status=Status.RUNNING,
-    )
-    return Request(execution=run, job=job)
 
 
 @pytest.mark.main_path
@@ -518,31 +452,6 @@ def test_a_request_that_was_never_sent_is_not_in_doubt(bench: Bench) -> None:
 
 
 @contextlib.contextmanager
-def scripted_target(*responses: bytes, close: bool = True) -> Iterator[tuple[str, list[bytes]]]:
-    """Serve the given responses, one per request, over as many connections as needed."""
-    received: list[bytes] = []
-    remaining = list(responses)
-    server = socket.create_server(("127.0.0.1", 0))
-
-    def serve() -> None:
-        with contextlib.suppress(OSError):
-            while remaining:
-                connection, _ = server.accept()
-                with connection:
-                    while remaining and (data := connection.recv(65536)):
-                        received.append(data)
-                        connection.sendall(remaining.pop(0))
-                        if close:
-                            break
-
-    thread = threading.Thread(target=serve, daemon=True)
-    thread.start()
-    yield f"http://127.0.0.1:{server.getsockname()[1]}", received
-    server.close()
-    thread.join()
-
-
-@contextlib.contextmanager
 def target_dropping_second_request(response: bytes) -> Iterator[tuple[str, list[bytes]]]:
     """Serve a target that closes the connection on its second request without responding."""
     received: list[bytes] = []
@@ -564,9 +473,6 @@ def target_dropping_second_request(response: bytes) -> Iterator[tuple[str, list[
     threading.Thread(target=accept, daemon=True).start()
     yield f"http://127.0.0.1:{server.getsockname()[1]}", received
     server.close()
-
-
-OK = b"HTTP/1.1 200 OK\r\n"
 
 
 @pytest.mark.parametrize(

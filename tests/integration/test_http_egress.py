@@ -13,9 +13,9 @@ from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome
-from tests.integration.test_http_dispatch import Bench, request, scripted_target, way
-from tests.integration.test_http_targets import GOOD, answer, serving
 from tests.kit.cluster import wait_for
+from tests.kit.engine.http_bench import Bench, request, scripted_target, way
+from tests.kit.engine.http_targets import GOOD, answer, serving
 from tests.kit.jobs import SECOND
 
 __all__ = ["way"]

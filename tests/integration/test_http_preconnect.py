@@ -13,10 +13,10 @@ from engine.dispatch.http.preconnect import BURST_JOBS_MIN
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.secrets.resolver import Resolver
 from engine.model.egress import EgressPolicy
-from tests.integration.test_http2 import run
-from tests.integration.test_http_dispatch import Bench, request
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports, wait_for
+from tests.kit.engine.http2 import run
+from tests.kit.engine.http_bench import Bench, request
 from tests.kit.jobs import SECOND
 from tests.kit.servers.http2 import Site
 

@@ -10,11 +10,11 @@ import pytest
 from engine.dispatch import pooling
 from engine.dispatch.http import resending
 from engine.dispatch.secrets.substitution import Secret
-from tests.integration.test_http2 import results, run, submit
-from tests.integration.test_http_dispatch import Bench, scripted_target, way
-from tests.integration.test_http_targets import GOOD, answer, request_headers_of, serving
 from tests.kit.cluster import wait_for
 from tests.kit.counting_target import CountingTarget
+from tests.kit.engine.http2 import results, run, submit
+from tests.kit.engine.http_bench import Bench, scripted_target, way
+from tests.kit.engine.http_targets import GOOD, answer, request_headers_of, serving
 from tests.kit.jobs import SECOND
 
 __all__ = ["way"]

@@ -13,7 +13,6 @@ import threading
 import time
 import zlib
 from collections.abc import Iterator
-from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -31,44 +30,22 @@ from msgspec import structs
 from engine.core.authorities import CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE
 from engine.core.clock import SystemClock, to_datetime
 from engine.dispatch.http.curl_network import CurlNetwork
-from engine.dispatch.http.outbound import HttpSettings
-from engine.dispatch.protocols.http import HttpDispatcher
 from engine.model.jobs.explicit_fields import explicit_field_markers
 from engine.model.runs.execution import AttemptOutcome
-from tests.integration.test_http_dispatch import OK, Bench, request, scripted_target, way
 from tests.kit.cluster import free_ports, wait_for
+from tests.kit.engine.http_bench import OK, Bench, request, scripted_target, way
+from tests.kit.engine.http_targets import GOOD, answer, request_headers_of, serving, working
 from tests.kit.jobs import SECOND
 
 __all__ = ["way"]
 
 SUCCESS, FAILED = AttemptOutcome.SUCCESS, AttemptOutcome.FAILED
-GOOD = OK + b"Content-Length: 2\r\n\r\nok"
-
-
-@contextlib.contextmanager
-def working(**settings: Any) -> Iterator[Bench]:
-    """Yield a worker with the given HTTP settings."""
-    instance = Bench(own={"http": partial(HttpDispatcher, settings=HttpSettings(**settings))})
-    yield instance
-    instance.worker.stop(SECOND)
 
 
 @pytest.fixture
 def bench() -> Iterator[Bench]:
     with working() as instance:
         yield instance
-
-
-def answer(status: str, *headers: str, body: bytes = b"") -> bytes:
-    lines = [f"HTTP/1.1 {status}", *headers, f"Content-Length: {len(body)}"]
-    return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n" + body
-
-
-def request_headers_of(raw_request: bytes) -> dict[str, str]:
-    """Return the headers of a raw request by name."""
-    return dict(
-        line.split(": ", 1) for line in raw_request.decode().split("\r\n\r\n")[0].split("\r\n")[1:]
-    )
 
 
 # ---- requests -----------------------------------------------------------------------------------
@@ -268,29 +245,6 @@ def test_redirect_loops_and_unsupported_schemes_fail(location: str) -> None:
 
 
 # ---- connections --------------------------------------------------------------------------------
-
-
-@contextlib.contextmanager
-def serving(response: bytes, idle_s: float = 30) -> Iterator[tuple[str, list[bytes]]]:
-    """Serve one fixed response, and close connections that are idle for `idle_s` seconds."""
-    received: list[bytes] = []
-    server = socket.create_server(("127.0.0.1", 0))
-
-    def serve(connection: socket.socket) -> None:
-        connection.settimeout(idle_s)
-        with connection, contextlib.suppress(OSError):
-            while data := connection.recv(65536):
-                received.append(data)
-                connection.sendall(response)
-
-    def accept() -> None:
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=serve, args=[server.accept()[0]], daemon=True).start()
-
-    threading.Thread(target=accept, daemon=True).start()
-    yield f"http://127.0.0.1:{server.getsockname()[1]}", received
-    server.close()
 
 
 @contextlib.contextmanager

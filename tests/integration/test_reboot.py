@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.integration.test_supervision import create, get, running_node, until
 from tests.kit.cluster import free_ports, job, target
+from tests.kit.running_node import create, get, running_node, until
 
 pytestmark = pytest.mark.slow
 

@@ -11,9 +11,8 @@ from standardwebhooks.webhooks import Webhook, WebhookVerificationError
 from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
 from engine.model.runs.execution import AttemptOutcome
-from tests.integration.test_http_connections import working
-from tests.integration.test_http_dispatch import scripted_target
-from tests.integration.test_http_targets import GOOD, request_headers_of
+from tests.kit.engine.http_bench import scripted_target, working
+from tests.kit.engine.http_targets import GOOD, request_headers_of
 
 OLD, NEW = (f"whsec_{b64encode(text * 6).decode()}" for text in (b"old!", b"new!"))
 KEYS = ["${secret:new}", "${secret:old}"]

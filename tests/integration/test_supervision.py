@@ -1,33 +1,36 @@
 """Tests that every background task of a real node is supervised and survives an error."""
 
+# ruff: noqa: F811  # a fixture is imported
+
 import asyncio
 import gc
 import json
 import threading
-import time
 from collections import Counter
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack
 from datetime import datetime, timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import pairwise
 
-import httpx
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 from structlog.testing import CapturingLogger
 
-from app.config.load import load_config
 from app.features.jobs.finished_jobs import FinishedJobCleaner
 from app.features.notifications import external_heartbeat, fallback, notifier
 from app.node import hang_detector, task_monitor
-from app.node.node import Node
 from engine.core import supervisor
-from engine.core.clock import SystemClock
 from engine.core.containment import contained
 from engine.history.storage import derived
 from engine.scheduler.loop import Scheduler
-from tests.kit.cluster import PATIENCE_S, Target, free_ports, job
+from tests.kit.cluster import Target, free_ports, job
 from tests.kit.injection import InjectedError, fail_task, fail_thread, traceable_threads
+from tests.kit.running_node import (
+    create,
+    get,
+    running_node,
+    until,
+    webhook,  # noqa: F401
+)
 
 pytestmark = pytest.mark.slow
 
@@ -37,36 +40,6 @@ UNSUPERVISED_THREADS = ("asyncio_", "AnyIO worker thread", "notify_", "Thread-")
 """Pools, whose errors reach the caller that waits for them, and this test's own servers."""
 UNSUPERVISED_TASKS = {"StandbyGate.before.<locals>.released", "Event.wait"}
 """The two halves of `Leadership`'s wait, whose errors it raises."""
-
-
-class Webhook(ThreadingHTTPServer):
-    """A notification channel that records the incidents it receives."""
-
-    def __init__(self):
-        messages = self.messages = []
-
-        class Handler(BaseHTTPRequestHandler):
-            def do_POST(self):
-                messages.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-                self.send_response(204)
-                self.end_headers()
-
-            def log_message(self, *_):
-                pass
-
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server_port}"
-
-    def titles(self, news):
-        return [sent["title"] for sent in self.messages if sent["event"] == f"incident.{news}"]
-
-
-@pytest.fixture
-def webhook():
-    with Webhook() as server:
-        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-        yield server
-        server.shutdown()
 
 
 @pytest.fixture
@@ -92,48 +65,6 @@ def quick_alarms(monkeypatch):
     )  # it would end the test process
     yield
     gc.unfreeze()
-
-
-async def until(condition, description):
-    """Wait for a truthy result of `condition`, which may be async, and return it."""
-    deadline = time.monotonic() + PATIENCE_S
-    while time.monotonic() < deadline:
-        result = condition()
-        if result := await result if asyncio.iscoroutine(result) else result:
-            return result
-        await asyncio.sleep(0.02)
-    raise AssertionError(f"timed out: {description() if callable(description) else description}")
-
-
-@asynccontextmanager
-async def running_node(folder, name, raft_port, peer_ports=(), **sections):
-    """Run a node in this process, and yield it with an API client."""
-    http = f"127.0.0.1:{free_ports(1)[0]}"
-    raft = {"address": f"127.0.0.1:{raft_port}", "peers": [f"127.0.0.1:{p}" for p in peer_ports]}
-    settings = {
-        "cluster": {"node_id": name, "data_dir": str(folder / name), "raft": raft},
-        "server": {"http": {"address": http}},
-    }
-    (folder / name).mkdir(exist_ok=True)
-    node = Node(load_config(None, settings | sections), SystemClock())
-    async with node.running(), httpx.AsyncClient(base_url=f"http://{http}", timeout=60) as client:
-        yield node, client
-
-
-async def get(client, path):
-    return (await client.get(path)).raise_for_status().json()["data"]
-
-
-async def create(client, kind, **document):
-    async def is_created():
-        try:
-            response = await client.post(f"/api/v1/{kind}", json=document)
-        except httpx.ConnectError:
-            return False
-        assert response.is_success or response.status_code == 503, response.text
-        return response.is_success
-
-    await until(is_created, f"{kind} is created")
 
 
 def task_names(node):

@@ -20,8 +20,8 @@ from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
 from engine.model.credentials.vault import Vault, VaultAccess
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from tests.integration.test_http_dispatch import request
 from tests.kit.cluster import wait_for
+from tests.kit.engine.http_bench import request
 from tests.kit.jobs import SECOND
 from tests.kit.servers.clouds import Clouds
 

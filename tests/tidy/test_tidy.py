@@ -1,7 +1,8 @@
-"""Checks the names of modules and of the repository's top-level entries."""
+"""Checks the layout: the names of modules, imports between tests, and the top-level entries."""
 
 from __future__ import annotations
 
+import re
 import subprocess
 from pathlib import Path
 
@@ -29,6 +30,13 @@ def test_no_module_is_named_for_nothing_in_particular() -> None:
     modules = _modules(*PACKAGES, "tests")
     vague = [path for path in modules if path.stem in VAGUE or path.parent.name in VAGUE]
     assert vague == []
+
+
+def test_no_test_module_imports_another() -> None:
+    """What several modules need belongs in `tests/kit`."""
+    importing = re.compile(r"^\s*from tests[\w.]*(\.| import )test_", re.MULTILINE)
+    modules = [path for path in _modules("tests") if ROOT / "tests/kit/tests" not in path.parents]
+    assert [path for path in modules if importing.search(path.read_text(encoding="utf-8"))] == []
 
 
 @pytest.mark.external

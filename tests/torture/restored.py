@@ -14,8 +14,8 @@ from app.features.backups.messages import StorageLocation
 from app.features.backups.restore import restore
 from app.features.backups.storage import Storage
 from tests.cluster.job_load import RUN_EVERY_FIRE_TIME
-from tests.features.backups.test_cluster import history_hash
 from tests.kit.cluster import Cluster, Node, Target, job, wait_for
+from tests.kit.features.backups import history_hash
 
 COPIES = 3
 WATCHED_S = 5

@@ -20,9 +20,9 @@ from app.api.routing import ApiRoute
 from app.config.load import load_config
 from engine.core.errors import InvalidDocument
 from engine.state.messages import Accepted, Command, Result
-from tests.features.jobs.test_api import document
 from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.cluster import ROOT
+from tests.kit.features.jobs import document
 
 JOBS = "/api/v1/jobs"
 

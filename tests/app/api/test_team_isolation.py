@@ -24,11 +24,11 @@ from engine.model.incident import AlertKind
 from engine.model.ownership import Ownership
 from engine.state.levels import rules_at
 from engine.state.released.stored_jobs import mark_stored_rules
-from tests.engine.state.test_caps import CASES as STATE_CASES
-from tests.features.triggers.test_api import start_due_batches
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import scratch_api_node
 from tests.kit.cluster import wait_for
+from tests.kit.engine.caps import CASES as STATE_CASES
+from tests.kit.features.triggers import start_due_batches
 
 TAGS = {"team": "data"}
 CHANNEL = "http://127.0.0.1:9/pager"

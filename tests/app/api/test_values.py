@@ -15,11 +15,11 @@ from engine.dispatch.commands import Order
 from engine.model.jobs.job import JobSpec, Webhook
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import CreateJobs, NewJob
-from tests.features.triggers.test_api import post_ok, send, start_due_batches
-from tests.features.workers.test_api import W1, claim
-from tests.features.workflows.test_api import FakeLeader
 from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.commands import ALL, WatchedLog, run
+from tests.kit.features.triggers import post_ok, send, start_due_batches
+from tests.kit.features.workers import W1, claim
+from tests.kit.features.workflows import FakeLeader
 from tests.kit.sent_values import SECRET, resolve
 
 REFERENCE = "${secret:tok}"

@@ -14,7 +14,7 @@ from app.node.keyring import Keyring
 from engine.core.clock import SystemClock
 from engine.core.supervisor import Supervisor
 from engine.history.store import History
-from tests.features.workers.test_program import wait_until
+from tests.kit.features.workers import wait_until
 
 
 @pytest.mark.slow

@@ -10,8 +10,8 @@ from app.node.expression_sandbox import ExpressionSandbox
 from engine.model.expressions import expression
 from engine.model.expressions.errors import MissingValue, OverBudget
 from engine.model.expressions.expression import Work, evaluate
+from tests.kit.features.expressions import LARGE_STRING
 
-LARGE_STRING = "'aaaa'" + f".replace('a', '{'a' * 180}')" * 4 + " != ''"
 SLOW = "item.all(a, !inputs.text.matches('[a-z]*[0-9]'))"
 
 

@@ -25,14 +25,14 @@ from engine.model.runs.execution import Status
 from engine.scheduler import events as event_runs
 from engine.scheduler import variables
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.engine.scheduler.test_item_errors import running
-from tests.features.autoscaling.test_scale_applier import make_applier, wait_for_status
-from tests.features.canaries.test_api import NEW
-from tests.features.notifications.test_planning import HOUR, OPENED, NotifierScenario
-from tests.features.subscriptions.test_deliveries import until
-from tests.features.triggers.test_api import JOB, ORDER, TRIGGER, post_ok, send
 from tests.kit.api_node import open_api_node
+from tests.kit.engine.scheduler import running
 from tests.kit.event_receiver import EventReceiver
+from tests.kit.features.autoscaling import make_applier, wait_for_status
+from tests.kit.features.jobs import NEW
+from tests.kit.features.notifier import HOUR, OPENED, NotifierScenario
+from tests.kit.features.subscriptions import until
+from tests.kit.features.triggers import JOB, ORDER, TRIGGER, post_ok, send
 from tests.kit.item_failures import REASON, Injector
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run

@@ -15,11 +15,11 @@ from app.features.regions.sharing import body_of
 from app.features.templates.calls import publish_yaml
 from engine.state.messages.findings import RecordFindings
 from pages.notifications.notifications import TABLE as INCIDENTS
-from tests.app.pages.test_changed_forms import EDIT, assert_dropped, create
 from tests.engine.history.events import make_finding
-from tests.features.regions.test_pages import record_conflict
-from tests.features.templates.test_api import custom_template
-from tests.features.workflows.test_api import FakeLeader
+from tests.kit.console_forms import EDIT, assert_dropped, create
+from tests.kit.features.regions import record_conflict
+from tests.kit.features.templates import custom_template
+from tests.kit.features.workflows import FakeLeader
 from tests.kit.page_node import URL, PageNode, field, press
 from tests.kit.tables import table_of
 

@@ -5,24 +5,21 @@ from __future__ import annotations
 import re
 from datetime import date
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pytest
 from streamlit.testing.v1 import AppTest
 
-from app.console.widgets.button_keys import DROPPED
 from app.features.plugins.compiler import compile_into
 from app.features.plugins.upload import upload_module
 from pages.imports.missing_connections import MissingConnection
-from tests.app.pages.test_changed_resources import DOCUMENTS, RULE
+from tests.kit.console_forms import EDIT, RULE, assert_dropped, create, read
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.modules import constant_plugin
 from tests.kit.page_node import URL, field, press, unescaped_texts
 from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.slow
-EDIT = {"description": "edited meanwhile"}
-THEIRS = DOCUMENTS | {"backups": {"place": "/mnt/theirs"}}
 
 
 class Form(NamedTuple):
@@ -77,16 +74,6 @@ def backup_folder(module_node: ServedNode, monkeypatch: pytest.MonkeyPatch, tmp_
     )
 
 
-def create(pages: Pages, plural: str, name: str = "x") -> Any:
-    document = THEIRS[plural] | {"id" if plural == "policies" else "name": name}
-    pages.client.request("POST", f"/api/v1/{plural}", document=document)
-    return read(pages, plural, name)
-
-
-def read(pages: Pages, plural: str, name: str = "x") -> Any:
-    return pages.client.request("GET", f"/api/v1/{plural}/{name}")
-
-
 def fill(at: AppTest, typed: dict[str, str]) -> AppTest:
     for label, text in typed.items():
         field(at, label).set_value(text)
@@ -96,10 +83,6 @@ def fill(at: AppTest, typed: dict[str, str]) -> AppTest:
 def assert_refused(at: AppTest) -> None:
     assert not at.exception
     assert re.search(r"there is an? \w+ \S+ already", unescaped_texts(at))
-
-
-def assert_dropped(at: AppTest) -> None:
-    assert [toast.value for toast in at.toast] == [DROPPED]
 
 
 @pytest.mark.parametrize("form", FORMS, ids=lambda form: form.plural)

@@ -11,6 +11,7 @@ import pytest
 
 from app.client.errors import ApiError
 from app.console.widgets.button_keys import DROPPED
+from tests.kit.console_forms import DOCUMENTS
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import URL, field, press
 from tests.kit.served import ServedNode
@@ -18,34 +19,7 @@ from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
 
-RULE = {"name": "r", "condition": {"field": "name", "operator": "starts_with", "value": "a"}}
 NEW_DESCRIPTION = {"description": "edited meanwhile"}
-DOCUMENTS: dict[str, dict[str, Any]] = {
-    "bins": {},
-    "calendars": {},
-    "channels": {"address": URL},
-    "connections": {"url": URL},
-    "exceptions": {
-        "policy": "names",
-        "about": ["report"],
-        "owner": "ann",
-        "reason": "legacy",
-        "until": "2200-01-01T00:00:00Z",
-    },
-    "experiments": {"fault": "slow", "jobs": ["load"]},
-    "holds": {"reason": "a case", "namespaces": ["default"]},
-    "keys": {"roles": ["viewer"]},
-    "namespaces": {},
-    "policies": {"action": "warn", "rules": [RULE]},
-    "rules": {},
-    "secrets": {"value": "s3cret"},
-    "semaphores": {"permits": 1},
-    "subscriptions": {"url": URL, "event_types": ["none"]},
-    "teams": {"namespaces": ["default"], "members": {"ann": "viewer"}},
-    "repositories": {"connection": "forge", "url": "/jobs.git"},
-    "triggers": {"job": "load", "webhook": "token", "secret": "a-long-enough-token-for-a-test"},
-    "users": {"roles": ["viewer"]},
-}
 
 
 class Case(NamedTuple):

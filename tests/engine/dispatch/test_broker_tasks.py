@@ -9,7 +9,7 @@ from engine.core.supervisor import Supervisor
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.protocols import mqtt, nats, redis
 from engine.model.connection import Connection
-from tests.features.triggers.test_sources import until
+from tests.kit.features.triggers import until
 from tests.kit.injection import InjectedError, fail_task
 
 

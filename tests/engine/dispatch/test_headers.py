@@ -6,7 +6,7 @@ import pytest
 
 from engine.dispatch.http.headers import identity_header_lines, identity_headers, job_header_lines
 from engine.model.jobs.job import Webhook, WebhookAuth
-from tests.engine.dispatch.test_worker_isolation import request
+from tests.kit.engine.dispatch_worker import request
 
 URL = "http://127.0.0.1/"
 

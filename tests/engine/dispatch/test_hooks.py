@@ -11,8 +11,8 @@ from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, Unsendable, WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.model.runs.execution import AttemptResult
-from tests.engine.dispatch.test_worker_isolation import SucceedingDispatcher, WorkerHarness, request
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatch_worker import SucceedingDispatcher, WorkerHarness, request
 from tests.kit.item_failures import Injector
 
 

@@ -16,8 +16,8 @@ from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.substitution import no_connections, no_secrets, with_server
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome
-from tests.engine.dispatch.test_worker_isolation import request
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatch_worker import request
 from tests.kit.jobs import known, spec
 
 

@@ -24,8 +24,8 @@ from engine.dispatch.secrets.redactor import (
     redact_result,
 )
 from engine.dispatch.secrets.secret_matcher import passwords_in
-from tests.engine.dispatch.test_secrets import report
-from tests.engine.dispatch.test_worker_isolation import request
+from tests.kit.engine.dispatch_worker import request
+from tests.kit.engine.dispatchers import report
 
 KEY_BODY = encodebytes(random.Random(0).randbytes(240)).decode()
 PEM = f"-----BEGIN MADE UP KEY-----\n{KEY_BODY}-----END MADE UP KEY-----"

@@ -10,8 +10,8 @@ from engine.dispatch import worker as module
 from engine.dispatch.dispatcher import Ended, Request, WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.model.runs.execution import AttemptResult
-from tests.engine.dispatch.test_worker_isolation import SucceedingDispatcher, request, success
 from tests.kit.cluster import wait_for
+from tests.kit.engine.dispatch_worker import SucceedingDispatcher, request, success
 from tests.kit.jobs import SECOND
 
 COUNT = 300

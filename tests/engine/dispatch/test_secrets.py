@@ -21,25 +21,12 @@ from engine.dispatch.secrets.substitution import (
     with_server,
 )
 from engine.model.connection import Connection
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets import options_of
-from tests.engine.dispatch.test_worker_isolation import request
+from tests.kit.engine.dispatch_worker import request
+from tests.kit.engine.dispatchers import report
 from tests.kit.jobs import known, spec
 
 VALUE = 'xoxb-17"ü/+s3cret'
-
-
-def report(text: str) -> AttemptResult:
-    return AttemptResult(
-        execution_id="exe_a",
-        attempt=1,
-        outcome=AttemptOutcome.FAILED,
-        started_us=0,
-        finished_us=1,
-        error=f"answered {text}",
-        response=text,
-        trace=msgspec.json.encode([["response", 1, {"headers": {"X-Echo": text}}]]).decode(),
-    )
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from engine.dispatch.watchdog import Watchdog
 from engine.state.messages import Command, Result
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.view import View
-from tests.engine.state.test_executions import fire, lead
+from tests.kit.engine.executions import fire, lead
 from tests.kit.jobs import Log, new_job
 
 

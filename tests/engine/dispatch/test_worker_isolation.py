@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
 
 import pytest
 from msgspec import structs
@@ -13,35 +12,10 @@ from engine.core.clock import SystemClock
 from engine.dispatch import worker as module
 from engine.dispatch.dispatcher import Ended, Request, WorkerLimits, result_of
 from engine.dispatch.worker import Worker
-from engine.model.jobs.job import ReportOrder
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.kit.cluster import wait_for
-from tests.kit.jobs import SECOND, known, spec
-
-MILLI = SECOND // 1000
-
-
-@dataclass
-class SucceedingDispatcher:
-    """A dispatcher whose attempts all succeed at the next `collect`."""
-
-    begun: list[Request] = field(default_factory=list)
-
-    def target(self, request: Request) -> str:
-        return request.job.id
-
-    def begin(self, request: Request) -> None:
-        self.begun.append(request)
-
-    def collect(self) -> Sequence[AttemptResult | Ended]:
-        ended, self.begun = self.begun, []
-        return [success(request) for request in ended]
-
-    def abort(self, request: Request) -> None:
-        self.begun.remove(request)
-
-    def close(self) -> None:
-        self.begun.clear()
+from tests.kit.engine.dispatch_worker import MILLI, SucceedingDispatcher, WorkerHarness, request
+from tests.kit.jobs import SECOND
 
 
 class FaultyDispatcher(SucceedingDispatcher):
@@ -79,46 +53,6 @@ class FaultyDispatcher(SucceedingDispatcher):
 
     def _report(self) -> AttemptResult:
         raise RuntimeError("no report")
-
-
-def success(request: Request) -> AttemptResult:
-    return AttemptResult(
-        execution_id=request.execution.id,
-        attempt=request.execution.attempt,
-        outcome=AttemptOutcome.SUCCESS,
-        started_us=1,
-        finished_us=2,
-    )
-
-
-def request(name: str, protocol: str) -> Request:
-    job = known(
-        f"job_{name}_{protocol}",
-        structs.replace(
-            spec(name),
-            report=ReportOrder(kind="weekly") if protocol == "rogue" else None,
-            timeout_us=100 * MILLI,
-        ),
-    )
-    run = Execution(
-        id=f"exe_{name}_{protocol}",
-        job_id=job.id,
-        job_version=1,
-        trigger=Trigger.SCHEDULE,
-        scheduled_us=1,
-        attempt_started_us=1,
-        status=Status.RUNNING,
-    )
-    return Request(execution=run, job=job)
-
-
-@dataclass
-class WorkerHarness:
-    worker: Worker
-    results: list[AttemptResult]
-
-    def outcomes(self) -> dict[str, AttemptResult]:
-        return {result.execution_id: result for result in tuple(self.results)}
 
 
 @pytest.fixture

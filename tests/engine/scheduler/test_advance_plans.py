@@ -4,19 +4,13 @@ import pytest
 
 from engine.scheduler.advance_plans import AHEAD_US, AdvancePlans
 from engine.scheduler.planner import Plan
-from engine.state.messages import Accepted, Committed, Event
 from engine.state.messages.calendars import CalendarDeleted
 from engine.state.messages.executions import StartExecutions
 from engine.state.messages.findings import FindingsForgotten
+from tests.kit.engine.scheduler import committed
 
 AT = 10 * AHEAD_US
 PLAN = Plan(StartExecutions(epoch=1))
-
-
-def committed(*events: Event) -> Committed:
-    return Committed(
-        index=1, at=0, actor="", kind="", target="", events=events, result=Accepted(value=None)
-    )
 
 
 @pytest.fixture

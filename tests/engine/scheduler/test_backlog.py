@@ -23,7 +23,7 @@ from engine.state.messages.executions import (
 )
 from engine.state.messages.pauses import PauseJobs
 from engine.state.view import View
-from tests.engine.state.test_executions import lead
+from tests.kit.engine.executions import lead
 from tests.kit.jobs import SECOND, Log, new_job
 
 JOB = "job_backup"

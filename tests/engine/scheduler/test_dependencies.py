@@ -10,8 +10,8 @@ from engine.dispatch import outbox
 from engine.model.runs.execution import AttemptOutcome, Execution, Status
 from engine.state.messages.executions import RecordExecutions
 from engine.state.messages.jobs import CreateJobs
-from tests.engine.scheduler.test_loop import START, SchedulerHarness, running_scheduler
-from tests.engine.state.test_executions import result
+from tests.kit.engine.executions import result
+from tests.kit.engine.scheduler import START, SchedulerHarness, running_scheduler
 from tests.kit.jobs import SECOND, new_job
 
 

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-from contextlib import asynccontextmanager
-
 import pytest
 from msgspec import structs
 
@@ -24,7 +21,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import CreateJobs, NewJob
 from engine.state.messages.workflows import StepBegun
 from engine.state.rules.registry import EVOLVES
-from tests.engine.scheduler.test_loop import START, SchedulerHarness, running_scheduler
+from tests.kit.engine.scheduler import START, SchedulerHarness, running, running_scheduler
 from tests.kit.flows import Flows
 from tests.kit.item_failures import REASON, Injector
 from tests.kit.jobs import SECOND, new_job
@@ -46,17 +43,6 @@ def ended_runs(leader: SchedulerHarness) -> dict[str, ExecutionEnded]:
         )
     )
     return ended
-
-
-@asynccontextmanager
-async def running(coroutine):
-    task = asyncio.create_task(coroutine)
-    await asyncio.sleep(0)
-    try:
-        yield
-    finally:
-        task.cancel()
-        await asyncio.gather(task, return_exceptions=True)
 
 
 def test_a_step_that_cannot_be_planned_fails_with_the_cause(injector):

@@ -7,10 +7,7 @@ from itertools import product
 
 import pytest
 
-from engine.core.ids import Instant
 from engine.model.jobs.job import Job
-from engine.model.pause import Pause
-from engine.model.pause_document import parse_scope
 from engine.scheduler import planner
 from engine.scheduler.planner import (
     FAULT_PAUSE_US,
@@ -20,30 +17,15 @@ from engine.scheduler.planner import (
     plan,
 )
 from engine.state.messages.executions import FiresSkipped, StartExecutions
-from engine.state.messages.pauses import PauseJobs, ResumeJobs
+from engine.state.messages.pauses import ResumeJobs
 from engine.state.view import View
 from engine.timing.schedule import Schedule
-from tests.engine.state.test_executions import lead
+from tests.kit.engine.executions import lead
+from tests.kit.engine.scheduler import JOB, add_pause, planned
 from tests.kit.jobs import SECOND, Log, new_job
 
 MINUTE = 60 * SECOND
-JOB = "job_backup"
 EACH_SECOND = {"schedule": "* * * * * *", "concurrency": "allow"}
-
-
-def planned(log: Log, now: Instant, since: Instant = 0) -> Plan:
-    log.now = now
-    view = View(log.state, threading.Lock())
-    return plan(
-        view, epoch=log.state.epoch, now=now, log_now=now, since=since, jobs=[JOB], executions=[]
-    )
-
-
-def add_pause(log: Log, start: Instant, until: Instant | None = None, scope: str = "all") -> None:
-    pause = Pause(
-        id="pau_1", scope=parse_scope(scope), from_us=start, until_us=until, note="", by="ann"
-    )
-    log.ok(PauseJobs(pause=pause))
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ from engine.scheduler.queue import DueQueue
 from engine.state.messages.jobs import DeleteJob, DisableJob, EnableJob
 from engine.state.messages.pauses import JobsResumed
 from engine.state.view import View
-from tests.engine.scheduler.test_advance_plans import committed
+from tests.kit.engine.scheduler import committed
 from tests.kit.jobs import SECOND, Log, new_job
 
 NOW = 100 * SECOND

@@ -20,9 +20,8 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.resources import ApplyResources
 from engine.state.view import View
-from tests.engine.state.test_dependencies import HOUR, T, end, fire
-from tests.engine.state.test_executions import lead
-from tests.engine.state.test_shares import semaphore
+from tests.kit.engine.dependencies import HOUR, T, end, fire
+from tests.kit.engine.executions import lead, semaphore
 from tests.kit.jobs import Log, new_job, spec
 
 

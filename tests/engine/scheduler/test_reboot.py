@@ -15,8 +15,8 @@ from engine.state.messages.time import SetTimeBack
 from engine.state.snapshot import decode_state, encode_state
 from engine.state.view import View
 from engine.timing.explain import explain
-from tests.engine.scheduler.test_planner import JOB, add_pause, planned
-from tests.engine.state.test_executions import lead
+from tests.kit.engine.executions import lead
+from tests.kit.engine.scheduler import JOB, add_pause, planned
 from tests.kit.jobs import DAY, SECOND, Log, new_job, spec
 
 

@@ -21,7 +21,7 @@ from engine.scheduler import workflows
 from engine.state.features import level_needed_by
 from engine.state.messages.executions import ExecutionAdded, TriggerJob
 from engine.state.messages.jobs import CreateJobs, NewJob
-from tests.engine.scheduler.test_loop import running_scheduler
+from tests.kit.engine.scheduler import running_scheduler
 from tests.kit.flows import Flows
 from tests.kit.jobs import SECOND
 

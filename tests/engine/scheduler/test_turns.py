@@ -8,7 +8,7 @@ from engine.scheduler.turns import TURN_US
 from engine.scheduler.workflows import plan_workflows
 from engine.state.messages.executions import TriggerJob
 from engine.state.messages.jobs import CreateJobs, NewJob
-from tests.engine.scheduler.test_loop import running_scheduler
+from tests.kit.engine.scheduler import running_scheduler
 from tests.kit.flows import Flows
 
 

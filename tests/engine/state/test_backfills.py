@@ -22,7 +22,7 @@ from engine.state.messages.jobs import DeleteJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs
 from engine.state.view import View
 from engine.timing.schedule import Schedule
-from tests.engine.state.test_executions import lead, result
+from tests.kit.engine.executions import lead, result
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 NOW = 100 * SECOND

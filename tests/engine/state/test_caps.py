@@ -4,73 +4,21 @@ import pytest
 
 from app.node.health import limit_alarms
 from engine.core import limits
-from engine.model.events.event_batch import Intake
 from engine.model.incident import AlertKind, Incident
-from engine.model.pause import Pause, Scope, ScopeKind
-from engine.model.runs.backfill import Backfill
-from engine.model.runs.redrive import Redrive
 from engine.model.runs.repair import Action, Repair, RepairItem
 from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.broadcast import matching_workers
-from engine.state.messages.backfills import CancelBackfill, StartBackfill
-from engine.state.messages.events import StartBatches, TakeEvents, TakenEvent
+from engine.state.messages.backfills import CancelBackfill
+from engine.state.messages.events import StartBatches
 from engine.state.messages.incidents import RecordIncidents
-from engine.state.messages.pauses import PauseJobs, ResumeJobs
-from engine.state.messages.redrives import CancelRedrive, StartRedrive
+from engine.state.messages.pauses import ResumeJobs
+from engine.state.messages.redrives import CancelRedrive
 from engine.state.messages.repairs import StartRepair
-from engine.state.messages.resources import ApplyResources
-from engine.state.messages.templates import PublishTemplate
-from engine.state.messages.workers import ClaimAttempts, DismissWorker, RegisterWorker
+from engine.state.messages.workers import ClaimAttempts, DismissWorker
 from engine.state.snapshot import decode_state, encode_state
-from tests.engine.state.machine import MINUTE, Machine, draft
+from tests.engine.state.machine import MINUTE, Machine
+from tests.kit.engine.caps import CASES, backfill, event, pause, redrive, resource, worker
 
-
-def event(team, number, trigger="orders", fits=0, **intake):
-    taken = TakenEvent(0, ord(team) * 100 + number, f"evt_{team}{number}", "", "1", fits)
-    intakes = (Intake(f"trigger/{team}/{trigger}", f"job_{team}", **intake),)
-    return TakeEvents(intakes=intakes, events=(taken,))
-
-
-def resource(team, number):
-    return ApplyResources(save=(draft(f"other/{team}/{number}"),))
-
-
-def pause(team, number):
-    scope = Scope(ScopeKind.JOB, f"job_{team}") if number % 2 else Scope(ScopeKind.NAMESPACE, team)
-    return PauseJobs(
-        pause=Pause(id=f"{team}{number}", scope=scope, from_us=0, until_us=None, note="", by="ann")
-    )
-
-
-def backfill(team, number):
-    fields = {"job_id": f"job_{team}", "spans": ((1, 2),), "total": 1, "next_us": 1}
-    return StartBackfill(backfill=Backfill(id=f"{team}{number}", **fields))
-
-
-def redrive(team, number):
-    fields = {"runs": (("old", f"job_{team}"),), "total": 1, "every_us": 1}
-    return StartRedrive(redrive=Redrive(id=f"{team}{number}", namespaces=(team,), **fields))
-
-
-def template(team, number):
-    return PublishTemplate(id=f"{team}/backup/{number}", version="1.0.0", text="")
-
-
-def worker(team, number, name=""):
-    fields = {"session": "s", "labels": (), "version": "", "places": 1, "others": False}
-    return RegisterWorker(worker=name or f"{team}{number}", namespaces=tuple(team), **fields)
-
-
-CASES = [
-    ("WAITING_EVENT_RUNS", event, "20,000 runs wait to be started by events"),
-    ("WAITING_EVENT_BYTES", event, "events of 64 MiB wait for their runs"),
-    ("RESOURCES", resource, "there are 10,000 resources"),
-    ("PAUSES", pause, "there are 1000 pauses"),
-    ("BACKFILLS", backfill, "100 backfills are running"),
-    ("REDRIVES", redrive, "20 redrives are running"),
-    ("TEMPLATES", template, "there are 200 own templates"),
-    ("WORKERS", worker, "there are 10,000 workers"),
-]
 _EVENTS = "events that wait to start a run: the trigger b/orders has the most waiting events"
 LEVEL_5_TEXTS = {
     "WAITING_EVENT_RUNS": f"runs for {_EVENTS}",

@@ -6,7 +6,6 @@ from msgspec import structs
 from engine.model.runs.execution import Lease, Status
 from engine.state.features import level_needed_by
 from engine.state.messages.executions import (
-    Begin,
     CancelExecution,
     Fire,
     LostAttempt,
@@ -20,7 +19,8 @@ from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.workers import EndLeases, NoteWorkers, ReportAttempts
 from engine.state.node_leases import TAKEOVER_US
 from engine.state.worker_registry import SILENCE_US
-from tests.engine.state.test_workers import claim, command, fire, join, lead, result, waiting
+from tests.kit.engine.executions import expire, last_status, starts
+from tests.kit.engine.workers import claim, command, fire, join, lead, result, waiting
 from tests.kit.jobs import SECOND, Log, new_job
 
 
@@ -37,22 +37,8 @@ def running(grace_period="3s", **fields):
     return log
 
 
-def starts(log, run):
-    begin = Begin(run, log.state.executions[run].attempt)
-    return log.ok(StartExecutions(epoch=log.state.epoch, begins=(begin,))) == [run]
-
-
-def last_status(log):
-    return log.state.last_runs["job_a"].status
-
-
 def change_leader(log):
     log.ok(RecoverExecutions(epoch=lead(log, "n2")))
-
-
-def expire(log):
-    log.now += TAKEOVER_US + 1
-    log.ok(EndLeases(attempts=(LostAttempt("old", 1),)))
 
 
 def renew(log):

@@ -17,11 +17,9 @@ from engine.state.messages import Committed
 from engine.state.messages.executions import (
     AttemptBegun,
     Begin,
-    CancelExecution,
     ExecutionEnded,
     Fire,
     FiresSkipped,
-    RecordExecutions,
     Skip,
     StartExecutions,
     TriggerJob,
@@ -29,12 +27,9 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import CreateJobs, DeleteJob, DisableJob, EnableJob, UpdateJob
 from engine.state.messages.resources import ApplyResources
 from engine.state.snapshot import decode_state, encode_state
-from tests.engine.state.test_executions import lead, result
-from tests.engine.state.test_shares import namespace, semaphore
+from tests.kit.engine.dependencies import HOUR, T, end, fire
+from tests.kit.engine.executions import lead, namespace, semaphore
 from tests.kit.jobs import SECOND, Log, new_job, spec
-
-T = 7200 * SECOND
-HOUR = 3600 * SECOND
 
 
 def started(depends: Any, *other_jobs: str, **fields: Any) -> Log:
@@ -49,27 +44,9 @@ def started(depends: Any, *other_jobs: str, **fields: Any) -> Log:
     return log
 
 
-def fire(log: Log, *jobs: str, at: int = T) -> list[str]:
-    """Claim each job's fire time in one log entry."""
-    claims = tuple(
-        Fire(f"job_{name}", log.state.jobs[f"job_{name}"].generation, at, at + HOUR)
-        for name in jobs
-    )
-    return list(log.ok(StartExecutions(epoch=log.state.epoch, fires=claims)))
-
-
 def skip(log: Log, job: str, reason: str = "policy freeze") -> None:
     skipped = Skip(f"job_{job}", 1, T, T, 1, T + HOUR, reason)
     log.ok(StartExecutions(epoch=log.state.epoch, skips=(skipped,)))
-
-
-def end(log: Log, run: str, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> None:
-    """End a run without a retry."""
-    final = result(run, outcome, log.state.executions[run].attempt)
-    if outcome is not AttemptOutcome.SUCCESS:
-        log.ok(CancelExecution(id=run))
-    else:
-        log.ok(RecordExecutions(results=(final,)))
 
 
 def recheck_waiting(log: Log) -> Committed:

@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from engine.core.ids import execution_id
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
-from engine.state.messages.cluster import ClaimLeadership
+from engine.model.runs.execution import AttemptOutcome, Status
 from engine.state.messages.executions import (
     Begin,
     CancelExecution,
@@ -21,29 +20,8 @@ from engine.state.messages.executions import (
     TriggerJob,
 )
 from engine.state.messages.jobs import DeleteJob
+from tests.kit.engine.executions import JOB, fire, lead, result
 from tests.kit.jobs import SECOND, Log, new_job
-
-JOB = "job_backup"
-
-
-def lead(log: Log, node: str = "n1") -> int:
-    return int(log.ok(ClaimLeadership(node=node, nonce=f"{node}{log.index}")))
-
-
-def fire(log: Log, epoch: int, at: int = 10 * SECOND, job: str = JOB) -> list[str]:
-    claim = Fire(job, log.state.jobs[job].generation, at, at + 10 * SECOND)
-    return list(log.ok(StartExecutions(epoch=epoch, fires=(claim,))))
-
-
-def result(execution: str, outcome: AttemptOutcome, attempt: int = 1) -> AttemptResult:
-    return AttemptResult(
-        execution_id=execution,
-        attempt=attempt,
-        outcome=outcome,
-        started_us=10 * SECOND,
-        finished_us=11 * SECOND,
-        error="" if outcome is AttemptOutcome.SUCCESS else "HTTP 503",
-    )
 
 
 def test_a_fire_time_is_claimed_once() -> None:

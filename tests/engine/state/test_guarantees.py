@@ -18,7 +18,7 @@ from engine.state.messages.executions import (
     RecoverExecutions,
     StartExecutions,
 )
-from tests.engine.state.test_executions import fire, lead, result
+from tests.kit.engine.executions import fire, lead, result
 from tests.kit.jobs import Log, new_job, spec
 
 WEBHOOK = {"url": "http://127.0.0.1:9/run", "status_url": "/runs/{execution_id}"}

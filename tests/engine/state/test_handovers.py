@@ -5,8 +5,8 @@ from msgspec import structs
 
 from engine.model.runs.execution import Lease, Status
 from engine.state.messages.executions import RecordExecutions, RecoverExecutions, TriggerJob
-from tests.engine.state.test_command_leases import expire, last_status, starts
-from tests.engine.state.test_workers import lead, result
+from tests.kit.engine.executions import expire, last_status, starts
+from tests.kit.engine.workers import lead, result
 from tests.kit.jobs import Log, new_job
 
 

@@ -13,7 +13,7 @@ from engine.state.messages.jobs import CreateJobs, DeleteJob, DisableJob, Enable
 from engine.state.spent import is_spent
 from engine.state.state import State
 from engine.state.view import View
-from tests.engine.state.test_executions import lead, result
+from tests.kit.engine.executions import lead, result
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 JOB = "job_backup"

@@ -10,7 +10,7 @@ from engine.model.resource import Resource
 from engine.state.machines import COPIES_MAX, follows_boots
 from engine.state.messages.workers import DismissWorker, RegisterWorker
 from engine.state.view import View
-from tests.engine.state.test_workers import claim, command, fire, join, waiting
+from tests.kit.engine.workers import claim, command, fire, join, waiting
 from tests.kit.jobs import SECOND, new_job
 
 

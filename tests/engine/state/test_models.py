@@ -5,27 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from engine.core import limits
-from engine.model.model_card import CARD_BYTES_MAX, ModelCard, ModelKind, Verdict
+from engine.model.model_card import CARD_BYTES_MAX
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.models import ModelsTrained, RecordModels, TrainModels
 from engine.state.rules.models import MODELS_MAX, VERSIONS_MAX
 from engine.state.snapshot import decode_state, encode_state
+from tests.kit.engine.executions import CARD
 from tests.kit.jobs import Log, new_job
-
-CARD = ModelCard(
-    id="mdl_1",
-    kind=ModelKind.FAILS,
-    job_id="job_backup",
-    trained_at=1,
-    since_us=0,
-    until_us=0,
-    rows=300,
-    algorithm="logistic_1",
-    verdict=Verdict.SHOWN,
-    why="it beats the base rate",
-    metrics={"brier": 0.1},
-    numbers={"weights": [1.0, 2.0]},
-)
 
 
 def log() -> Log:

@@ -14,7 +14,7 @@ from engine.state.messages.executions import ExecutionEnded, RecoverExecutions
 from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.view import View
-from tests.engine.state.test_executions import lead
+from tests.kit.engine.executions import lead
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 HOUR = 3_600 * SECOND

@@ -17,7 +17,7 @@ from engine.state.messages.pauses import PauseJobs
 from engine.state.messages.redrives import BeginRedrive, CancelRedrive, StartRedrive
 from engine.state.snapshot import decode_state, encode_state
 from engine.state.view import View
-from tests.engine.state.test_executions import lead, result
+from tests.kit.engine.executions import lead, result
 from tests.kit.jobs import SECOND, Log, new_job
 
 NOW = 1000 * SECOND

@@ -11,7 +11,7 @@ from engine.state.entry import Entry
 from engine.state.machine import apply
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded, RecordExecutions
-from tests.engine.state.test_executions import fire, lead, result
+from tests.kit.engine.executions import fire, lead, result
 from tests.kit.jobs import SECOND, Log, new_job
 
 

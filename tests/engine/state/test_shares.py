@@ -27,18 +27,10 @@ from engine.state.rules import executions
 from engine.state.slots import startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import Machine
-from tests.engine.state.test_executions import lead, result
+from tests.kit.engine.executions import lead, namespace, result, semaphore
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 MINUTE = 60 * SECOND
-
-
-def semaphore(name: str = "db", permits: int = 1) -> Draft:
-    return Draft(kind="semaphore", namespace="default", name=name, body={"permits": permits})
-
-
-def namespace(**quotas: int) -> Draft:
-    return Draft(kind="namespace", namespace="", name="default", body={"quotas": quotas})
 
 
 def log_with(*drafts: Draft, jobs: int = 3, **fields: Any) -> Log:

@@ -8,7 +8,7 @@ from engine.core.ids import Instant
 from engine.state.messages import Accepted, Command
 from engine.state.messages.executions import Fire, FiresSkipped, Skip, StartExecutions
 from engine.state.messages.jobs import DeleteJob, DisableJob, UpdateJob
-from tests.engine.state.test_executions import lead
+from tests.kit.engine.executions import lead
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 JOB = "job_backup"

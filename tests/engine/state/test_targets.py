@@ -20,16 +20,8 @@ from engine.state.messages.targets import (
 )
 from engine.state.slots import startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
-from tests.engine.state.test_executions import fire, lead
+from tests.kit.engine.executions import UNTIL, defer_attempt, fire, lead
 from tests.kit.jobs import SECOND, Log, new_job
-
-UNTIL = 3600 * SECOND
-
-
-def defer_attempt(log: Log, epoch: int, key: str, attempt: int = 1) -> int:
-    begun = log.state.executions[key].attempt_started_us
-    deferral = PutOff(key, attempt, begun, "api:80", "api:80 to recover", UNTIL)
-    return int(log.ok(PutOffAttempts(epoch=epoch, attempts=(deferral,))))
 
 
 def test_a_run_that_was_not_sent_gives_its_semaphore_to_others() -> None:

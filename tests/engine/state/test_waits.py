@@ -23,10 +23,8 @@ from engine.state.messages.targets import GiveUpRuns
 from engine.state.messages.workers import ReportAttempts
 from engine.state.slots import queue_keys, startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
-from tests.engine.state.test_executions import fire, lead, result
-from tests.engine.state.test_shares import namespace, semaphore
-from tests.engine.state.test_targets import defer_attempt
-from tests.engine.state.test_workers import claim, join
+from tests.kit.engine.executions import defer_attempt, fire, lead, namespace, result, semaphore
+from tests.kit.engine.workers import claim, join
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 MINUTE = 60 * SECOND

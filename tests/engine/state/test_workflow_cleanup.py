@@ -8,7 +8,7 @@ from engine.state.messages.executions import CancelExecution, LostAttempt, Recov
 from engine.state.messages.time import SetTimeBack
 from engine.state.messages.workers import EndLeases
 from engine.state.snapshot import decode_state, encode_state
-from tests.engine.state.test_workflows import HTTP, http, names
+from tests.kit.engine.workflows import HTTP, http, names
 from tests.kit.flows import Flows
 from tests.kit.jobs import SECOND
 

@@ -12,8 +12,8 @@ from engine.state.machine import apply
 from engine.state.messages.executions import CancelExecution, Fire, StartExecutions, TriggerJob
 from engine.state.messages.resources import ApplyResources
 from engine.state.snapshot import decode_state, encode_state
-from tests.engine.state.test_shares import namespace, semaphore
-from tests.engine.state.test_workflows import HTTP, names
+from tests.kit.engine.executions import namespace, semaphore
+from tests.kit.engine.workflows import HTTP, names
 from tests.kit.flows import Flows
 from tests.kit.jobs import SECOND
 

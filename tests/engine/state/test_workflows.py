@@ -19,27 +19,15 @@ from engine.state.messages.jobs import DeleteJob, UpdateJob
 from engine.state.messages.workers import EndLeases
 from engine.state.messages.workflows import AnswerStep
 from engine.state.snapshot import decode_state, encode_state
+from tests.kit.engine.workflows import HTTP, http, names
 from tests.kit.flows import Flows
 from tests.kit.jobs import SECOND
 
-HTTP = {"type": "http", "config": {"url": "http://h/run"}}
 JOIN = {"type": "join"}
-
-
-def http(body="", **fields):
-    return {
-        "type": "http",
-        "config": {"url": "http://h/run", "method": "POST", "body": body},
-        **fields,
-    }
 
 
 def failing(*names):
     return Flows(lambda name, _run: None if name in names else "ok")
-
-
-def names(flows):
-    return [name for name, _ in flows.sent]
 
 
 def test_steps_run_in_dependency_order():

@@ -1,7 +1,8 @@
 """Tests that a cause, which is log text, reaches only callers who may read the run."""
 
 from engine.model.runs.execution import AttemptOutcome
-from tests.features.access.test_owners_api import URL, bearer, teams  # noqa: F401  # a fixture
+from tests.kit.access import bearer
+from tests.kit.features.access import URL, teams  # noqa: F401
 
 
 async def test_a_caller_who_may_only_read_jobs_sees_no_cause(teams):  # noqa: F811  # the fixture

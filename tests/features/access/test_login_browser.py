@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import idle
+from tests.kit.console import idle
 from tests.kit.provider import node_with_provider
 from tests.kit.served import ServedNode
 

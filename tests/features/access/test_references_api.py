@@ -11,8 +11,8 @@ from app.writes.refused import Refused
 from app.writes.step_approvals import check_approver
 from engine.state.entry import Entry, encode
 from engine.state.messages.resources import ApplyResources
-from tests.features.access.test_owners_api import JOB, PAYROLL, URL, teams
 from tests.kit.access import bearer
+from tests.kit.features.access import JOB, PAYROLL, URL, teams
 
 __all__ = ["teams"]
 WARNINGS = "X-Chronos-Warnings"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import idle
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import idle
 
 pytestmark = pytest.mark.browser
 JOBS = [f"herd-{number}" for number in range(6)]

@@ -12,9 +12,8 @@ from engine.core.clock import DAY_US, MINUTE_US
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
 from tests.kit.api_node import ApiNode
+from tests.kit.features.anomalies import JOB
 from tests.kit.runs import noise
-
-JOB = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}}
 
 
 async def finding(api_node: ApiNode, client: httpx.AsyncClient) -> str:

@@ -20,9 +20,8 @@ from engine.model.jobs.job import Sensitivity
 from engine.state.messages.findings import GiveFeedback
 from tests.engine.history.events import make_finding
 from tests.features.anomalies.exported_history import ExportedHistory, run_row
-from tests.features.anomalies.test_api import JOB
-from tests.features.anomalies.test_import_scanner import Leader, imported
 from tests.kit.api_node import ApiNode
+from tests.kit.features.anomalies import JOB, Leader, imported
 
 
 async def detect(api_node: ApiNode, *findings: Finding) -> set[str]:

@@ -7,9 +7,8 @@ from engine.core.clock import DAY_US, HOUR_US
 from engine.model.finding import FindingState
 from engine.state.messages.findings import ChangeFinding, RecordFindings
 from tests.engine.history.events import make_finding
-from tests.features.anomalies.test_api import JOB
-from tests.features.notifications.test_job_incidents import deliver, settle
-from tests.features.notifications.test_planning import OPENED, RESOLVED, NotifierScenario
+from tests.kit.features.anomalies import JOB
+from tests.kit.features.notifier import OPENED, RESOLVED, NotifierScenario, deliver, settle
 
 
 def outlier(job_id, at_us=20 * DAY_US, **fields):

@@ -3,24 +3,15 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
 
 import httpx
 import pytest
 
 from engine.model.runs.execution import AttemptOutcome
-from tests.features.policies.test_api import POLICIES, SECURITY
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
-
-PARSE, JOBS = "/api/v1/assistant/parse", "/api/v1/jobs"
-URL = "https://example.com/run"
-
-
-async def say(client: httpx.AsyncClient, sentence: str, **fields: Any) -> Any:
-    response = await client.post(PARSE, json={"input": sentence, **fields})
-    assert response.status_code == 200, response.text
-    return response.json()["data"]
+from tests.kit.features.assistant import JOBS, PARSE, URL, say
+from tests.kit.features.policies import POLICIES, SECURITY
 
 
 async def test_a_sentence_is_planned_and_written_by_a_second_request(

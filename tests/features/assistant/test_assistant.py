@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from itertools import islice
-from pathlib import Path
 
 import pytest
 
@@ -13,29 +11,8 @@ from app.features.assistant.suggestions import suggest_schedules
 from engine.timing.parse import parse_schedule
 from engine.timing.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
 from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
+from tests.kit.features.schedule_phrases import NOW, URL, fires, phrases
 from tests.kit.sizes import sampled
-
-PHRASES = Path(__file__).parents[2] / "data" / "phrases"
-NOW = int(datetime(2027, 3, 10, 12, tzinfo=UTC).timestamp()) * 1_000_000
-URL = "https://example.com/run"
-
-
-def phrases(name: str) -> list[tuple[str, str, str]]:
-    lines = (PHRASES / name).read_text("utf-8").splitlines()
-    rows = [line.split("\t") for line in lines if not line.startswith("#")]
-    return [(phrase, schedule, *(zone or [""])) for phrase, schedule, *zone in rows]
-
-
-def fires(schedule: str, zone: str) -> list[int]:
-    """Return the next 30 fire times. The phase of `@every` depends on the job."""
-    fire_times, fire_us = [], NOW
-    read = parse_schedule(schedule, zone or "UTC")
-    for _ in range(30):
-        fire_us = read.next_after(fire_us)
-        if fire_us is None:
-            break
-        fire_times.append(fire_us)
-    return fire_times
 
 
 @pytest.mark.parametrize("name", sampled(["schedules.tsv", "unseen.tsv", "everyday.tsv"], quick=1))

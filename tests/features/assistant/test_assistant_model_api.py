@@ -11,8 +11,8 @@ import httpx
 import pytest
 
 from app.config.load import load_config
-from tests.features.assistant.test_api import URL, say
 from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
+from tests.kit.features.assistant import URL, say
 from tests.kit.language_model import KEY, LanguageModel, language_model
 
 QUERY = "/api/v1/assistant/query"

@@ -14,8 +14,7 @@ from engine.model.jobs.document import parse_timing
 from engine.model.jobs.job import Job, unsaved_job
 from engine.timing.parse import Timing
 from engine.timing.schedule_grammar.parsing import UnclearPhrase
-from tests.features.assistant.test_assistant import NOW, PHRASES, fires
-from tests.features.assistant.test_schedule_properties import DAYS, clock, listed, ordinal
+from tests.kit.features.schedule_phrases import DAYS, NOW, PHRASES, clock, fires, listed, ordinal
 
 EXAMPLES = 600
 YEAR = [date(2027, 1, 1) + timedelta(days=day) for day in range(365)]

@@ -16,7 +16,7 @@ from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import parse_fields
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.schedule_grammar.parsing import UnclearPhrase
-from tests.features.assistant.test_api import JOBS, URL, say
+from tests.kit.features.assistant import JOBS, URL, say
 
 NOW = from_datetime(datetime(2027, 1, 4, tzinfo=UTC))  # a Monday
 JOB_ID = "job_1"

@@ -22,21 +22,9 @@ from app.features.assistant.questions.routing import topic_of
 from app.node.current_jobs import CurrentJobs
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
+from tests.kit.features.questions import CATALOG, JOBS, NOW
 
 PHRASES = Path(__file__).parents[2] / "data" / "phrases"
-NOW = datetime(2025, 3, 12, 12, tzinfo=UTC)
-JOBS = {  # namespace, hours between runs, seconds per run, share of failures
-    "ledger-sync": ("finance", 9, 20, 0.3),
-    "payments-sync": ("finance", 13, 45, 0.12),
-    "report-build": ("shop", 11, 280, 0.2),
-    "feed-poll": ("shop", 7, 2, 0.05),
-    "index-rebuild": ("default", 24, 400, 0.1),
-    "backup": ("default", 48, 100, 0.0),
-    "old-export": ("default", 0, 0, 0.0),
-}
-CATALOG = Catalog(
-    [(namespace, name) for name, (namespace, *_) in JOBS.items()], errors=["connection refused"]
-)
 ERRORS = ("Disk full on /srv", "connection refused", "timed out after 30s", "can't lock 100%")
 SHORT_NAMES = """WITH r AS (SELECT *, job_name AS job, namespace AS ns, scheduled_time AS t,
     scheduled_time::DATE AS day, duration_ms AS ms, status = 'failed' AS failed,

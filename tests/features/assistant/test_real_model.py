@@ -10,8 +10,8 @@ from app.config.load import load_config
 from app.features.assistant.model import ModelResponseError, ask_model
 from app.features.assistant.settings import AssistantSettings
 from engine.dispatch.egress import Route
-from tests.features.assistant.test_api import URL, say
 from tests.kit.api_node import open_api_node
+from tests.kit.features.assistant import URL, say
 from tests.kit.servers.llama import KEY, llama_server
 
 SCHEMA = {

@@ -13,8 +13,9 @@ from app.features.assistant.questions.planner import plan_question
 from app.features.assistant.questions.reading import describe
 from app.features.assistant.sentences import draft_from_sentence
 from engine.timing import schedule_grammar
-from tests.features.assistant.test_assistant import NOW, phrases
-from tests.features.assistant.test_questions import CATALOG, NOW
+from tests.kit.features.questions import CATALOG
+from tests.kit.features.questions import NOW as QUESTIONS_NOW
+from tests.kit.features.schedule_phrases import NOW, phrases
 
 
 def example_for(sentence: str) -> str:
@@ -28,7 +29,7 @@ def is_understood(sentence: str) -> bool:
 
 
 def reading(question: str) -> str:
-    return describe(plan_question(question, NOW, CATALOG))
+    return describe(plan_question(question, QUESTIONS_NOW, CATALOG))
 
 
 def test_every_question_of_the_schedule_grammar_has_choices_or_a_working_example() -> None:

@@ -12,10 +12,9 @@ from engine.core.clock import SECOND_US
 from engine.timing.parse import parse_schedule
 from engine.timing.schedule_grammar.parsing import UnclearPhrase
 from engine.timing.schedule_grammar.phrases import parse_schedule_phrase
-from tests.features.assistant.test_assistant import NOW, fires
+from tests.kit.features.schedule_phrases import DAYS, NOW, clock, fires, listed, ordinal
 
 EXAMPLES = 300
-DAYS = ("Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday")
 NTH = ("first", "second", "third", "fourth")
 ZONES = {"": "", "Berlin time": "Europe/Berlin", "PST": "America/Los_Angeles", "UTC+3": "Etc/GMT-3"}
 TASKS = ("", "", "please run it", "back up the database", "send the sales report")
@@ -44,26 +43,6 @@ SCHEDULES = (
     *("monthly", "daily", "daily at 9am", "every day", "at 9am", "at 9am on weekdays", "hourly"),
     *("every 10 minutes", "fridays of the month at 9am", "on the 1st at 9am", "tomorrow at 9am"),
 )
-
-
-def listed(random: Random, items: list[str]) -> str:
-    *others, last = items
-    return (
-        f"{', '.join(others)}{random.choice([' and ', ', and ', ' & '])}{last}" if others else last
-    )
-
-
-def ordinal(number: int) -> str:
-    suffix = "th" if 10 < number < 14 else {1: "st", 2: "nd", 3: "rd"}.get(number % 10, "th")
-    return f"{number}{suffix}"
-
-
-def clock(random: Random, hour: int, minute: int) -> str:
-    dial, half = hour % 12 or 12, "am" if hour < 12 else "pm"
-    forms = [f"{dial}:{minute:02} {half.upper()}"]
-    forms += [] if 10 <= hour <= 12 else [f"{hour:02}:{minute:02}"]  # "3pm to 11:00" ends at 11pm
-    forms.append(f"{dial}.{minute:02}{half}" if minute else f"{dial} {half[0]}.m.")
-    return random.choice(forms)
 
 
 def times(random: Random) -> tuple[str, str]:

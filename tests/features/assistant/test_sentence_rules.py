@@ -10,7 +10,7 @@ import pytest
 
 from app.features.assistant.sentences import Draft, draft_from_sentence
 from engine.core.clock import DAY_US
-from tests.features.assistant.test_assistant import NOW, fires
+from tests.kit.features.schedule_phrases import NOW, fires
 
 ADJECTIVES = ("hourly", "daily", "nightly", "weekly", "monthly", "quarterly", "annual", "morning")
 TASKS = ("delete {} backups", "send the {} report", "merge {} log files", "{} sync", "run a {} job")

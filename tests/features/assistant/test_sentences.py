@@ -8,7 +8,7 @@ import pytest
 
 from app.features.assistant.job_options import AlertRequest
 from app.features.assistant.sentences import draft_from_sentence
-from tests.features.assistant.test_assistant import NOW, URL, fires, phrases
+from tests.kit.features.schedule_phrases import NOW, URL, fires, phrases
 
 DAILY = f"call {URL} daily at 6am"
 SPACED = {"max_attempts": 3, "initial_interval": "5m", "max_interval": "5m", "multiplier": 1.0}

@@ -7,10 +7,10 @@ import pytest
 
 from app.features.autoscaling.decisions import ScaleDecider
 from tests.kit.api_node import ApiNode
+from tests.kit.features.autoscaling import JOB
 from tests.kit.sizes import sampled
 
 HOUR_US = 3_600_000_000
-JOB = {"schedule": "@hourly", "namespace": "etl", "webhook": {"url": "http://127.0.0.1:9/"}}
 SCALER = {"name": "workers", "namespace": "etl", "price": 0.5}
 
 

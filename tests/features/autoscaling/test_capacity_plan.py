@@ -13,9 +13,9 @@ import pytest
 from app.features.autoscaling.capacity_plan import AutoscalerScope, forecast_capacity
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, from_datetime, rfc3339
 from engine.model.kinds.scaler import ScalerSpec
-from tests.features.autoscaling.test_api import JOB
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
+from tests.kit.features.autoscaling import JOB
 from tests.kit.sizes import sampled
 
 SUNDAY_US = from_datetime(datetime.fromisoformat("2031-08-24T00:00Z"))

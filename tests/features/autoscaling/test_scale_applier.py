@@ -2,42 +2,17 @@
 
 from __future__ import annotations
 
-import asyncio
 from contextlib import closing
 from pathlib import Path
-from typing import Any
 
 from app.features.autoscaling import demand
-from app.features.autoscaling.applier import ScaleApplier
 from app.features.autoscaling.wiring import decider
-from engine.dispatch.dispatcher import WorkerLimits
-from engine.dispatch.worker import Worker
 from engine.state.messages.executions import LoseAttempts, LostAttempt
-from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
+from tests.kit.api_node import open_api_node, scratch_api_node
 from tests.kit.event_receiver import EventReceiver
+from tests.kit.features.autoscaling import make_applier, wait_for_status
 
 SCALER = {"name": "workers", "namespace": "etl", "min_workers": 2}
-
-
-def make_applier(api_node: ApiNode) -> ScaleApplier:
-    """Return the scale applier that the leader runs."""
-    clock = api_node.store.log_time
-    return ScaleApplier(
-        api_node.store.view,
-        api_node.context.get(decider),
-        api_node.clock,
-        lambda on_results: Worker(
-            limits=WorkerLimits(), clock=clock, may_send=lambda: True, on_results=on_results
-        ),
-    )
-
-
-async def wait_for_status(leader: ScaleApplier, key: str, **expected: Any) -> None:
-    """Wait until an autoscaler's status has the given values."""
-    async with asyncio.timeout(30):
-        # set by other threads
-        while not expected.items() <= leader.applied.get(key, {}).items():  # noqa: ASYNC110
-            await asyncio.sleep(0.01)
 
 
 async def test_worker_count_is_sent_until_accepted_and_then_on_change(tmp_path: Path) -> None:

@@ -6,7 +6,6 @@ import json
 import re
 import shlex
 import shutil
-import time
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,11 +19,10 @@ from app.features.backups.restore import restore
 from app.features.backups.storage import Storage
 from app.node.datadir import KEYS
 from engine.core.clock import SystemClock, rfc3339
-from engine.history.store import History
 from tests.cluster.job_load import start_jobs, stop_jobs, wait_until_caught_up
 from tests.kit.certificates import Authority
 from tests.kit.cluster import HTTP, ROOT, Cluster, Node, Target, cluster, job, target, wait_for
-from tests.kit.history_hash import content_hash
+from tests.kit.features.backups import back_up, history_hash, job_names, wait_until_verified
 from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
@@ -50,27 +48,6 @@ class LostCluster:
     @property
     def key_file(self):
         return self.survivor.data_dir / KEYS
-
-
-def back_up(nodes, name):
-    """Run a backup now, and return its status once it is verified."""
-    path = f"/api/v1/backups/{name}/-"
-    before = nodes.leader().request("GET", f"{path}/status")["checked_at"]
-    nodes.leader().request("POST", f"{path}/run", json={})
-    return wait_until_verified(nodes.leader(), name, before)
-
-
-def wait_until_verified(node, name, before=None):
-    """Return a backup's status once its time of verification is no longer `before`."""
-
-    def verified():
-        time.sleep(0.3)  # a backup starts two processes, which takes seconds
-        status = node.request("GET", f"/api/v1/backups/{name}/-/status")
-        return status["checked_at"] != before and status
-
-    status = wait_for(verified, what=f"the backup {name} is verified")
-    assert (status["state"], status["fault"]) == ("kept", "")
-    return status
 
 
 def populate(node, sink):
@@ -171,24 +148,10 @@ def check_usable(node, sink):
     assert [arrival.path for arrival in sink.arrivals if arrival.key == run["id"]] == ["/opened"]
 
 
-def job_names(node):
-    return {row["name"] for row in node.request("GET", "/api/v1/jobs?limit=100")["jobs"]}
-
-
 def test_the_restored_history_equals_that_of_the_nodes_that_kept_running(lost, tmp_path):
     entry = restore(Storage(lost.bucket, tmp_path), tmp_path / "restored").entry
     copy = shutil.copytree(lost.survivor.data_dir, tmp_path / "survivor")
     assert history_hash(tmp_path / "restored", entry) == history_hash(copy, entry)
-
-
-def history_hash(data_dir, upto):
-    history = History(data_dir, node="reader", clock=SystemClock(), export_every_s=0)
-    history.start()
-    try:
-        assert history.watermark >= upto
-        return content_hash(history, upto)
-    finally:
-        history.stop()
 
 
 def test_a_node_restored_from_a_folder_raises_an_alarm_until_it_has_the_key(

@@ -16,8 +16,8 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.raft.pysync.snapshots import open_snapshot
 from engine.raft.replica import Replica
 from engine.state.messages.executions import Fire, Skip, StartExecutions, TriggerJob
-from tests.features.backups.test_continuous_integration import node_with_backup
 from tests.kit.cluster import job
+from tests.kit.features.backups import node_with_backup
 
 pytestmark = pytest.mark.slow
 

@@ -10,11 +10,7 @@ from app.features.backups.metrics import backup_alarms
 from app.features.backups.restore import restore
 from app.features.backups.storage import Storage
 from engine.raft.membership import Membership
-from tests.features.backups.test_continuous_integration import (
-    BackupHarness,
-    jobs_of,
-    node_with_backup,
-)
+from tests.kit.features.backups import BackupHarness, jobs_of, node_with_backup
 
 pytestmark = pytest.mark.slow
 

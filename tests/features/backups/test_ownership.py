@@ -17,8 +17,8 @@ from app.features.backups.pieces import STATE, Identity, NotInBackup, Piece, cha
 from app.features.backups.storage import Storage
 from engine.core.clock import SECOND_US
 from engine.raft.membership import Member, Membership, open_membership, read_membership
-from tests.features.backups.test_continuous_integration import jobs_of
 from tests.kit.cluster import cluster, job, wait_for
+from tests.kit.features.backups import jobs_of
 
 OLD_RELEASE = Membership()
 ORIGINAL = Membership(cluster_id="original", log_id="log")

@@ -10,8 +10,8 @@ import pytest
 
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.version import LEVEL
-from tests.features.backups.test_cluster import back_up, job_names, wait_until_verified
 from tests.kit.cluster import ROOT, job, target, wait_for
+from tests.kit.features.backups import back_up, job_names, wait_until_verified
 from tests.kit.machines import open_site
 from tests.kit.releases import check_out
 from tests.kit.servers.rclone import KEY, SECRET, RcloneS3

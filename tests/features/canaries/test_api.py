@@ -11,6 +11,7 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages import Accepted
 from engine.state.messages.executions import Fire, StartExecutions
 from tests.kit.api_node import ApiNode
+from tests.kit.features.jobs import NEW
 
 JOB = {
     "name": "report",
@@ -21,7 +22,6 @@ JOB = {
     "enabled": True,
 }
 URL = "/api/v1/jobs/default/report"
-NEW = {"changes": {"webhook": {"url": "http://127.0.0.1:9/new"}}, "steps": [50]}
 
 
 async def start_canary(client: httpx.AsyncClient, **fields: Any) -> str:

@@ -20,8 +20,8 @@ from tests.features.changes.breakages import (
     feed_of,
 )
 from tests.features.changes.held_out_breakages import HELD_OUT
-from tests.features.files.test_cluster import day
 from tests.kit.command_jobs import ended
+from tests.kit.features.files import day
 from tests.kit.projects import Project, nodes_with_commands, package_index, write_files
 from tests.kit.workers import WorkerProcess
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import accessibility_violations, idle
+from tests.kit.browser import accessibility_violations
 from tests.kit.cluster import Node, job, wait_for
+from tests.kit.console import idle
 
 pytestmark = pytest.mark.browser
 

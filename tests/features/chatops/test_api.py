@@ -24,7 +24,6 @@ from app.features.notifications.sending import Undelivered
 from engine.core.clock import SystemClock
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
-from tests.features.workflows.test_api import FakeLeader
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
 from tests.kit.chats import (
@@ -36,6 +35,7 @@ from tests.kit.chats import (
     reply_text,
     slash_command_body,
 )
+from tests.kit.features.workflows import FakeLeader
 from tests.kit.incidents import incident
 from tests.kit.receiver import receiver
 

@@ -16,9 +16,9 @@ from websockets.sync.client import connect
 from app.cli import main, serve
 from app.sdk.chronos_client.course import UNPROCESSED_HEADER
 from engine.core.certificates import pinned_client_context
-from tests.cluster.test_lagging import BATCH, import_batch
 from tests.kit.certificates import Authority
 from tests.kit.cluster import HTTP, PATIENCE_S, Cluster, Node, wait_for
+from tests.kit.cluster_runs import BATCH, import_batch
 from tests.kit.workers import WorkerProcess
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]

@@ -11,12 +11,12 @@ import signal
 import subprocess
 from dataclasses import replace
 
-import httpx
 import pytest
 
 from engine.raft.membership import read_membership
 from tests.cluster.job_load import check_nothing_missed, remove_member, start_jobs
-from tests.kit.cluster import HTTP, PATIENCE_S, Cluster, free_ports, job, target, wait_for
+from tests.kit.cluster import PATIENCE_S, Cluster, free_ports, job, target, wait_for
+from tests.kit.cluster_runs import wait_for_refusal
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -65,17 +65,6 @@ def back_up(node):
 
 def job_names(node):
     return {item["name"] for item in node.request("GET", "/api/v1/jobs")["jobs"]}
-
-
-def wait_for_refusal(node, text):
-    def is_refused():
-        try:
-            response = HTTP.get(f"{node.url}/health")
-        except httpx.HTTPError:
-            return False
-        return response.status_code == 503 and text in response.text
-
-    wait_for(is_refused, what=f"{node.data_dir}: {text}")
 
 
 def wait_for_alarm(node, text):

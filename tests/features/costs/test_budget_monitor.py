@@ -8,7 +8,7 @@ from app.features.costs.budget_monitor import BudgetMonitor
 from app.features.notifications.planning import GROUP_WAIT_US
 from engine.model.demo import TAGS
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
+from tests.kit.features.notifier import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
 

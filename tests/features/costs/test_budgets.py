@@ -8,7 +8,7 @@ import pytest
 
 from app.features.costs.breakdown import node_cost_source
 from app.features.costs.budgets import budget_statuses
-from tests.features.notifications.test_planning import HOUR, NotifierScenario
+from tests.kit.features.notifier import HOUR, NotifierScenario
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
 from tests.kit.sizes import sampled

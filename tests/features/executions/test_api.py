@@ -11,19 +11,7 @@ from engine.state.messages import Command, Result
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.executions import TriggerJob
 from tests.kit.api_node import ApiNode
-
-JOB = {
-    "name": "nightly",
-    "schedule": "25 2 * * *",
-    "concurrency": "allow",
-    "webhook": {"url": "http://127.0.0.1:9/run"},
-}
-
-
-async def trigger(client: httpx.AsyncClient, ref: str = "default/nightly") -> str:
-    response = await client.post(f"/api/v1/jobs/{ref}/trigger")
-    assert response.status_code == 202, response.text
-    return str(response.json()["data"]["id"])
+from tests.kit.features.executions import JOB, trigger
 
 
 def run_all(api_node: ApiNode) -> None:

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from tests.browser.test_console import THEMES, current_accessibility_violations
+from tests.kit.browser import current_accessibility_violations
 from tests.kit.cluster import Cluster, Node
-from tests.kit.console import idle
+from tests.kit.console import THEMES, idle
 
 pytestmark = pytest.mark.browser
 

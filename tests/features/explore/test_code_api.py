@@ -6,8 +6,8 @@ import io
 import pytest
 
 from engine.files.code_archive import LOCK, NewMember, write_archive
-from tests.features.changes.test_api import Job
-from tests.features.files.test_api import upload
+from tests.kit.features.changes import Job
+from tests.kit.features.files import upload
 
 pytestmark = pytest.mark.slow
 

@@ -1,22 +1,13 @@
 """Uploading code, the jobs that refer to it, and what the store keeps."""
 
 import hashlib
-import io
 
 import pytest
 
 from engine.core import limits
-from engine.files.code_archive import NewMember, write_archive
+from tests.kit.features.files import ARCHIVE, DIGEST, upload
 
-write_archive(_buffer := io.BytesIO(), [NewMember("main.sh", b"echo 1\n")])
-ARCHIVE = _buffer.getvalue()
-DIGEST = hashlib.sha256(ARCHIVE).hexdigest()
 JOB = {"name": "a", "schedule": "@daily", "command": "sh main.sh", "code": {"digest": DIGEST}}
-
-
-async def upload(client, data=ARCHIVE, *, digest=DIGEST, namespace="default", **position):
-    query = {"size": len(data)} | position
-    return await client.put(f"/api/v1/code/{namespace}/{digest}", params=query, content=data)
 
 
 async def refusal(client, **fields):

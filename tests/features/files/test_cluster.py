@@ -5,14 +5,12 @@ import os
 import shutil
 import subprocess
 import sys
-from contextlib import contextmanager
-from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from engine.core.clock import SystemClock
 from tests.kit.cluster import HTTP, ROOT, wait_for
 from tests.kit.command_jobs import ended
+from tests.kit.features.files import day, job, workers_of, workflow
 from tests.kit.programs import require_program
 from tests.kit.projects import Project, nodes_with_commands, package_index
 from tests.kit.workers import WorkerProcess
@@ -38,37 +36,6 @@ def index(tmp_path, monkeypatch):
     with package_index(tmp_path / "index", monkeypatch) as index:
         index.publish("tiny", "1.0")
         yield index
-
-
-def job(name, command, **fields):
-    return {"name": name, "schedule": "@yearly", "command": command, **fields}
-
-
-def workflow(name, *edges, **steps):
-    nodes = {
-        step: {"type": "script", "config": {"run": run}} if isinstance(run, str) else run
-        for step, run in steps.items()
-    }
-    pairs = [
-        dict(zip(("source_node", "target_node"), edge.split(">"), strict=True)) for edge in edges
-    ]
-    return {"kind": "workflow", "name": name, "code": ".", "nodes": nodes, "edges": pairs}
-
-
-@contextmanager
-def workers_of(nodes, folder):
-    workers = [WorkerProcess(folder, name, *nodes.nodes, pool=name).start() for name in "ab"]
-    try:
-        yield
-    finally:
-        for worker in workers:
-            worker.stop()
-
-
-def day(ago):
-    return str(
-        (datetime.fromtimestamp(SystemClock().now_us() / 1e6, UTC) - timedelta(days=ago)).date()
-    )
 
 
 def test_a_job_runs_its_code_and_a_rollback_restores_it(project):

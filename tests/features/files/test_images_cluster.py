@@ -14,9 +14,9 @@ import pytest
 from engine.files.uv import find_uv
 from tests.contract.targets import SECRET
 from tests.contract.targets.kubernetes import ROLES, KubernetesTarget
-from tests.features.files.test_cluster import day, job, workers_of
 from tests.kit.cluster import ROOT, wait_for
 from tests.kit.command_jobs import ended
+from tests.kit.features.files import day, job, workers_of
 from tests.kit.projects import Project, nodes_with_commands, package_index
 from tests.kit.servers.podman import IMAGE, Podman
 from tests.kit.servers.podman_kubelet import PodmanKubelet

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from app.features.sql.streaming import NOTICE_HEADER
-from tests.features.files.test_cluster import day, job, workflow
 from tests.kit.cluster import HTTP, PATIENCE_S, wait_for
+from tests.kit.features.files import day, job, workflow
 from tests.kit.projects import Project, nodes_with_commands
 
 pytestmark = [pytest.mark.analytics, pytest.mark.cluster, pytest.mark.slow]

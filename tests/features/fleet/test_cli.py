@@ -6,25 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from app.features.fleet.health import ClusterHealth
 from app.features.fleet.states import ClusterState, fleet_states
 from engine.core.clock import SECOND_US
-from engine.core.version import VERSION
+from tests.kit.features.fleet import HEALTH
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 
-HEALTH = ClusterHealth(
-    version=VERSION,
-    nodes=3,
-    nodes_up=3,
-    jobs=40,
-    running=0,
-    failed=2,
-    success_rate=0.9,
-    failing=("default/a",),
-    troubles=(),
-    uptime_s=9.0,
-)
 BASELINE_YAML = """
 name: house
 documents: [{kind: semaphore, name: disk, permits: 2}]

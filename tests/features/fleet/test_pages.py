@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from app.features.fleet.states import ClusterState, fleet_states
-from tests.features.fleet.test_cli import HEALTH
+from tests.kit.features.fleet import HEALTH
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from engine.state.messages.models import RecordModels
-from tests.engine.state.test_models import CARD
+from tests.kit.engine.executions import CARD
 from tests.kit.routes.requests import Case
 
 if TYPE_CHECKING:

@@ -10,10 +10,9 @@ import httpx
 from app.features.forecasts.trainer import Trainer
 from engine.model.model_card import Verdict
 from engine.state.messages.models import RecordModels
-from tests.engine.state.test_models import CARD
 from tests.kit.api_node import ApiNode
-
-JOB = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}}
+from tests.kit.engine.executions import CARD
+from tests.kit.features.forecasts import JOB
 
 
 async def create_job(client: httpx.AsyncClient) -> str:

@@ -11,9 +11,9 @@ import pytest
 from app.features.forecasts.batch_api import current_or_next_window
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument
-from tests.features.forecasts.test_api import JOB
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import open_api_node
+from tests.kit.features.forecasts import JOB
 
 
 def at(text: str) -> int:

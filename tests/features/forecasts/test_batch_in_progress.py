@@ -14,7 +14,7 @@ from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SystemClock, from_date
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.state.messages.executions import Fire, RecordExecutions, StartExecutions
 from pages.forecasts import forecasts as page
-from tests.features.forecasts.test_api import JOB
+from tests.kit.features.forecasts import JOB
 from tests.kit.fixtures.cli import Run
 from tests.kit.fixtures.pages import Pages
 from tests.kit.panels import panel_texts

@@ -10,8 +10,8 @@ import pytest
 from app.features.forecasts.trainer import Trainer
 from engine.core.clock import HOUR_US
 from tests.features.anomalies.exported_history import ExportedHistory, run_row
-from tests.features.forecasts.test_api import JOB
 from tests.kit.api_node import ApiNode
+from tests.kit.features.forecasts import JOB
 
 RUNS = 300
 

@@ -17,8 +17,8 @@ from engine.files.code_archive import LOCK
 from engine.files.uv import find_uv
 from engine.model.jobs.document import Defaults
 from engine.model.kinds.repository import RepositorySpec
-from tests.features.gitops.test_sync_integration import synced_repository
 from tests.kit.cluster import wait_for
+from tests.kit.features.gitops import synced_repository
 from tests.kit.git_server import TOKEN, USER, git_server
 from tests.kit.projects import Project, nodes_with_commands, package_index
 

@@ -11,11 +11,11 @@ from app.features.notifications import notifier
 from app.formats.document import write_yaml
 from engine.model.repository_sync import SyncedResource
 from engine.state.messages.repositories import NoteSync
-from tests.features.gitops.test_sync_integration import synced_repository
-from tests.integration.test_supervision import create, running_node, until, webhook  # noqa: F401
 from tests.kit.cluster import free_ports
+from tests.kit.features.gitops import synced_repository
 from tests.kit.git_server import git_server
 from tests.kit.repositories import job
+from tests.kit.running_node import create, running_node, until, webhook  # noqa: F401
 
 pytestmark = pytest.mark.external
 

@@ -6,10 +6,7 @@ import hmac
 import random
 import subprocess
 from base64 import b64encode
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -18,8 +15,9 @@ from app.features.gitops.messages import Checkout
 from engine.core.errors import InvalidDocument
 from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.api_node import open_api_node
-from tests.kit.git_server import TOKEN, USER, GitServer, git_server
-from tests.kit.repositories import GitOpsNode, job
+from tests.kit.features.gitops import synced_repository
+from tests.kit.git_server import TOKEN, USER, git_server
+from tests.kit.repositories import job
 from tests.kit.servers.sshd import sshd
 
 pytestmark = pytest.mark.external
@@ -30,20 +28,6 @@ def generate_ssh_key(folder: Path) -> Path:
     key = folder / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     return key
-
-
-@asynccontextmanager
-async def synced_repository(
-    folder: Path, **repository: Any
-) -> AsyncIterator[tuple[GitServer, GitOpsNode]]:
-    with git_server(folder / "forge") as forge:
-        async with open_api_node(folder / "node") as (api_node, client):
-            keeper = GitOpsNode(api_node, client, folder / "fetched")
-            login = {"name": "forge", "url": forge.url, "username": USER, "password": TOKEN}
-            await keeper.post("connections", login)
-            defaults = {"name": "ops", "url": "/jobs.git", "connection": "forge"}
-            await keeper.post("repositories", defaults | repository)
-            yield forge, keeper
 
 
 async def test_commits_create_change_and_remove_resources(tmp_path: Path) -> None:

@@ -8,8 +8,8 @@ import yaml
 
 from app.features.gitops.rewriting import rewrite_document
 from engine.model.jobs.document import Defaults
-from tests.features.gitops.test_sync_integration import synced_repository
 from tests.kit.cluster import wait_for
+from tests.kit.features.gitops import synced_repository
 from tests.kit.repositories import job
 
 pytestmark = pytest.mark.external

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.features.gitops.test_sync_integration import synced_repository
+from tests.kit.features.gitops import synced_repository
 from tests.kit.repositories import job
 
 pytestmark = pytest.mark.external

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.features.setup.test_service_cluster import addresses, new_host, verify_units  # noqa: F401
 from tests.kit.cluster import wait_for
+from tests.kit.features.setup import addresses, new_host, verify_units  # noqa: F401
 from tests.kit.mailbox import mailbox
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external, pytest.mark.timeout(900)]

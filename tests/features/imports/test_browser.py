@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import accessibility_violations, fill, idle
+from tests.kit.browser import accessibility_violations, fill
 from tests.kit.cluster import ROOT, Node, wait_for
+from tests.kit.console import idle
 
 pytestmark = pytest.mark.browser
 

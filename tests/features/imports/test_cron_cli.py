@@ -1,44 +1,22 @@
 """Tests that `cron adopt` leaves cron in charge unless every line will run."""
 
+# ruff: noqa: F811  # a fixture is imported
+
 import shutil
 from importlib.resources import files
 
 import pytest
 
-from app.config.machine import boot_id, machine_timezone
+from app.config.machine import machine_timezone
 from app.features.imports.adoption import cli as cron_cli
 from app.features.imports.adoption import switch as cron_switch
 from app.writes import job_checks
-from engine.core.version import VERSION
 from engine.model.repository_sync import SyncedResource
-from tests.features.imports.test_crontab_origins import jobs, write
-
-
-@pytest.fixture
-def adopt(run, tmp_path, monkeypatch):
-    monkeypatch.setattr(cron_switch, "_now_s", lambda: 10)
-    monkeypatch.setattr(cron_switch.signal, "signal", lambda *_: None)
-    write(tmp_path / "etc/crontab", "0 3 * * * www-data /srv/digest\n")
-    running = write(tmp_path / "running", "")
-    own_host = cron_cli.local_host
-
-    def adopt(*options, users=("*",), stop=f"rm {running}"):
-        def register(client, host):
-            machine = {"users": users, "modes": ["host"], "boot_id": boot_id()}
-            worker = {"session": "s", "labels": {"host": "web1"}, "machine": machine}
-            worker["version"] = VERSION
-            client.request("PUT", "/api/v1/workers/web1", document=worker)
-            return own_host(client, host)
-
-        monkeypatch.setattr(cron_cli, "local_host", register)
-        commands = ("--stop-command", stop, "--start-command", f"touch {running}")
-        result = run("cron", "adopt", "--root", str(tmp_path), "--yes", *commands, *options)
-        is_adopted = result.exit_code == 0
-        assert {job["enabled"] for job in jobs(run)} <= {is_adopted}
-        assert running.exists() is not is_adopted
-        return result.output
-
-    return adopt
+from tests.kit.features.crontabs import (
+    adopt,  # noqa: F401
+    jobs,
+    write,
+)
 
 
 def test_what_would_not_run_is_named(adopt, tmp_path):

@@ -10,8 +10,11 @@ from app.features.imports.cron_environment import CRONIE_PATH, SYSTEMD_PATH, rea
 from app.features.imports.importers.crontab.programs import programs_of
 from engine.dispatch.commands.launch import PATH, command_environment, own_account
 from engine.dispatch.commands.order import Order
-from tests.features.imports.test_cron_cli import adopt  # noqa: F401  # a fixture
-from tests.features.imports.test_crontab_origins import jobs, write
+from tests.kit.features.crontabs import (
+    adopt,  # noqa: F401
+    jobs,
+    write,
+)
 from tests.kit.programs import require_root
 
 LOGIN_PATH = f"{SYSTEMD_PATH}:/usr/games:/snap/bin"

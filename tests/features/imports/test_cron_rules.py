@@ -10,7 +10,6 @@ from app.features.imports.adoption.machine import read_crontabs
 from engine.dispatch.commands import launch
 from engine.dispatch.commands.order import Order
 from engine.model.adoption import Adoption
-from tests.features.imports.test_crontab_origins import write
 from tests.kit.cron_cases import (
     EVENTS,
     FILES,
@@ -22,6 +21,7 @@ from tests.kit.cron_cases import (
     recording,
     without_added_variables,
 )
+from tests.kit.features.crontabs import write
 from tests.kit.servers.cron import OBSERVE
 
 ADOPTION = Adoption(

@@ -11,6 +11,7 @@ import httpx
 import pytest
 
 from app.config.machine import machine_timezone
+from tests.kit.features.crontabs import jobs, write
 from tests.kit.fixtures.cli import Run
 
 BACKUP = "0 3 * * * /srv/backup.sh\n"
@@ -27,19 +28,8 @@ def outcomes(run: Run, *args: object, stdin: str | None = None) -> list[str]:
     return [row["outcome"] for row in rows if row["outcome"] != "noted"]
 
 
-def jobs(run: Run) -> list[Any]:
-    return json.loads(run("job", "list", "-o", "json").stdout)
-
-
 def commands(run: Run) -> list[Any]:
     return [job["dispatch"]["command"] for job in jobs(run)]
-
-
-def write(path: Path, text: str, mode: int = 0o644) -> Path:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(text)
-    path.chmod(mode)
-    return path
 
 
 def test_ten_hosts_get_ten_sets_of_jobs_and_importing_again_changes_nothing(run, tmp_path) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from app.features.imports.detection import CRONTAB, HISTORY, detect_source
 from app.features.imports.importers.importer import importers
-from tests.contract.test_importers import DATA, sample_of
+from tests.kit.features.importers import DATA, sample_of
 
 RUN = {"dag_id": "etl", "start_date": "2026-01-31T09:00:02Z", "duration": 5, "state": "success"}
 

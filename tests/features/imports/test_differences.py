@@ -13,6 +13,7 @@ from app.features.imports.importers.crontab.options import CrontabOptions
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import ImportItem
 from engine.core.errors import InvalidDocument
+from tests.kit.features.importers import cronjob
 from tests.kit.imports import plan
 
 FUNCTION = "arn:aws:lambda:eu-west-1:123456789012:function:f"
@@ -37,13 +38,6 @@ def assert_differs(item: ImportItem, phrase: str) -> None:
         item.source_job.reason,
     )
     assert [phrase in difference for difference in item.differs] == [True] * bool(phrase)
-
-
-def cronjob(spec: Any = (), job: Any = (), pod: Any = (), **template: Any) -> dict[str, Any]:
-    pod = {"containers": [{"name": "main", "image": "busybox"}], **dict(pod)}
-    template["spec"] = {"template": {"spec": pod}, **dict(job)}
-    spec = {"schedule": "0 1 * * *", "jobTemplate": template, **dict(spec)}
-    return {"kind": "CronJob", "metadata": {"name": "train"}, "spec": spec}
 
 
 @pytest.mark.parametrize(

@@ -11,16 +11,12 @@ from app.client.columns import GUESSES
 from app.client.errors import Unreachable
 from pages.imports.history import FIELDS
 from tests.kit.cluster import wait_for
+from tests.kit.features.history_import import CSV, page_text, press, upload
 from tests.kit.fixtures.pages import Pages
 from tests.kit.panels import panel_texts
 from tests.kit.tables import table_of
 
 PAGE = "imports.import_wizard"
-CSV = (
-    "task,start,end,state\n"
-    "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,success\n"
-    "![x](http://a/b),2026-01-31T10:00:00Z,tomorrow,failed\n"
-)
 
 
 @pytest.fixture
@@ -36,19 +32,6 @@ def runs_of(pages: Pages, job: str) -> list[Any]:
 
 def counts(at: AppTest) -> list[str]:
     return panel_texts(at, "figure")
-
-
-def upload(at: AppTest, text: str | bytes = CSV, name: str = "old.csv") -> AppTest:
-    data = text.encode() if isinstance(text, str) else text
-    return at.file_uploader[0].set_value((name, data, "text/plain")).run(timeout=30)
-
-
-def press(at: AppTest, label: str) -> AppTest:
-    return next(button for button in at.button if button.label == label).click().run(timeout=30)
-
-
-def page_text(at: AppTest) -> str:
-    return "\n".join(str(element.value) for element in (*at.caption, *at.markdown, *at.error))
 
 
 def mapped(at: AppTest) -> dict[str, str]:

@@ -7,7 +7,7 @@ from streamlit.testing.v1 import AppTest
 
 from app.features.imports.calls import import_jobs
 from tests.contract.importers import eventbridge
-from tests.features.imports.test_import_history_pages import page_text, press, upload
+from tests.kit.features.history_import import page_text, press, upload
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import field
 from tests.kit.tables import table_of, tables_of

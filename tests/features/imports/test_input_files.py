@@ -2,31 +2,18 @@
 
 from __future__ import annotations
 
-import io
 import subprocess
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from app.features.imports.detection import CRONTAB, detect_source
 from engine.core.errors import InvalidDocument
-from tests.contract.importers import kubernetes
+from tests.kit.features.importers import CRONJOB, archive
 from tests.kit.imports import plan
 
-CRONJOB = kubernetes.many(1)
 TEMPLATE = 'kind: CronJob\nmetadata:\n  name: {{ include "shop.name" . }}-backup\n'
 DAG = 'from airflow import DAG\n\nwith DAG("etl") as dag:\n    pass\n'
-
-
-def archive(files: dict[str, str]) -> bytes:
-    buffer = io.BytesIO()
-    with tarfile.open(fileobj=buffer, mode="w") as tar:
-        for name, text in files.items():
-            member = tarfile.TarInfo(name)
-            member.size = len(text)
-            tar.addfile(member, io.BytesIO(text.encode()))
-    return buffer.getvalue()
 
 
 @pytest.mark.parametrize(

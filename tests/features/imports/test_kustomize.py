@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from engine.core.errors import InvalidDocument
-from tests.features.imports.test_input_files import CRONJOB, archive
+from tests.kit.features.importers import CRONJOB, archive
 from tests.kit.imports import plan
 
 LISTING = "kind: Kustomization\nresources: [./a.yaml]\n"

@@ -6,8 +6,8 @@ import httpx
 import pytest
 
 from app.features.imports.importers.importer import importers
-from tests.contract.test_importers import DATA, create_connections, run_import, sample_of
 from tests.kit.api_node import ApiNode
+from tests.kit.features.importers import DATA, create_connections, run_import, sample_of
 
 SCHEDULES = {
     "aws": (

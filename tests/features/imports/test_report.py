@@ -23,8 +23,8 @@ from app.features.imports.importers.report import (
 )
 from engine.core.clock import from_datetime, rfc3339
 from tests.features.imports.dry_runs import plan
-from tests.features.imports.test_differences import cronjob
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.importers import cronjob
 from tests.kit.imports import plan as plan_with_connection
 
 

@@ -1,24 +1,10 @@
 from __future__ import annotations
 
-from typing import Any
-
 import httpx
 import pytest
 
 from tests.kit.api_node import ApiNode
-
-HTTP_SERVICE = {"url": "http://127.0.0.1:9/run"}
-
-
-def document(name: str = "nightly", **more: Any) -> dict[str, Any]:
-    return {"name": name, "schedule": "25 2 * * *", "webhook": HTTP_SERVICE} | more
-
-
-async def create(client: httpx.AsyncClient, name: str = "nightly", **more: Any) -> dict[str, Any]:
-    response = await client.post("/api/v1/jobs", json=document(name, **more))
-    assert response.status_code == 201, response.text
-    data: dict[str, Any] = response.json()["data"]
-    return data
+from tests.kit.features.jobs import HTTP_SERVICE, create, document
 
 
 async def test_a_created_job_is_found_by_id_and_by_name(client: httpx.AsyncClient) -> None:

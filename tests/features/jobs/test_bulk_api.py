@@ -7,7 +7,7 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.features.jobs.test_api import create
+from tests.kit.features.jobs import create
 
 
 async def bulk(client: httpx.AsyncClient, dry_run: bool = False, **request: Any) -> Any:

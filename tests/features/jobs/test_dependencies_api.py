@@ -9,9 +9,9 @@ import httpx
 import pytest
 
 from engine.state.messages.executions import Fire, StartExecutions
-from tests.features.quotas.test_api import job, post_ok
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
+from tests.kit.features.quotas import job, post_ok
 
 Pair = tuple[ApiNode, httpx.AsyncClient]
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from engine.state.messages.executions import Fire, StartExecutions
-from tests.features.resources.test_pages import field
+from tests.kit.console_forms import field
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode

@@ -7,8 +7,8 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.features.jobs.test_api import create, document
 from tests.kit.api_node import ApiNode
+from tests.kit.features.jobs import create, document
 
 JOB = "/api/v1/jobs/default/nightly"
 PLAIN = {"url": "https://api.example.org/run"}

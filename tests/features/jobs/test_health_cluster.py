@@ -9,10 +9,10 @@ from typer.testing import CliRunner
 
 from app.cli.main import app
 from app.features.assistant.questions.planner import plan_question
-from tests.features.assistant.test_questions import CATALOG, NOW
 from tests.kit.access import ADMIN, bearer
 from tests.kit.chats import SECRET, from_slack, reply_text, slash_command_body
 from tests.kit.cluster import Cluster, wait_for
+from tests.kit.features.questions import CATALOG, NOW
 
 pytestmark = pytest.mark.cluster
 HEALTH = {

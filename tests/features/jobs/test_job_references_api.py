@@ -9,8 +9,8 @@ from app.cli.documents import FileDocument
 from engine.state.origin import Region
 from engine.state.replicas import ReplicationUpdate
 from engine.state.snapshot import decode_state, encode_state
-from tests.features.quotas.test_api import job, post_ok
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.quotas import job, post_ok
 from tests.kit.flows import Flows
 
 WARNINGS = "X-Chronos-Warnings"

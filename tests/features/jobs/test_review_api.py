@@ -11,12 +11,12 @@ from engine.guard.visibility import visibility_of
 from engine.history.readable import VisibleHistory
 from engine.model.ownership import REPOSITORY_PREFIX
 from engine.state.messages.jobs import UpdateJob
-from tests.features.audit.test_legal_holds_integration import JOB, Cluster
 from tests.kit.access import bearer, config_with_auth
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.jobs import AUTHOR
+from tests.kit.features.legal_holds import JOB, Cluster
 
 pytestmark = pytest.mark.slow
-AUTHOR = {"name": "author", "permissions": ["job:*", "execution:*"], "not_own": ["job:enable"]}
 EDIT = {"webhook": {"url": "http://127.0.0.1:9/new"}, "enabled": False}
 PATH = "jobs/default/a"
 

@@ -7,9 +7,9 @@ import json
 import httpx
 import pytest
 
-from tests.features.jobs.test_review_api import AUTHOR
 from tests.kit.access import ADMIN, bearer
 from tests.kit.cluster import Cluster, Node, target, wait_for
+from tests.kit.features.jobs import AUTHOR
 from tests.kit.workers import WorkerProcess
 
 pytestmark = pytest.mark.cluster

@@ -8,9 +8,9 @@ import pytest
 from msgspec import structs
 
 from engine.state.messages.jobs import CreateJobs
-from tests.integration.test_http_dispatch import Bench, request, scripted_target
-from tests.integration.test_http_targets import answer
 from tests.kit.cluster import wait_for
+from tests.kit.engine.http_bench import Bench, request, scripted_target
+from tests.kit.engine.http_targets import answer
 from tests.kit.jobs import SECOND, new_job
 
 JOBS = "/api/v1/jobs"

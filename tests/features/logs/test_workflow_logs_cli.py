@@ -6,7 +6,7 @@ import re
 import pytest
 
 from app.features.logs import workflow_steps
-from tests.features.workflows.test_api import FakeLeader
+from tests.kit.features.workflows import FakeLeader
 
 
 def call(**fields):

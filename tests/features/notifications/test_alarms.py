@@ -6,7 +6,7 @@ from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US
 from engine.guard.need import Need
 from engine.state.messages.incidents import AnswerIncident
-from tests.features.notifications.test_planning import NotifierScenario
+from tests.kit.features.notifier import NotifierScenario
 
 OPENED = [("ops", "opened")]
 

@@ -17,9 +17,9 @@ from engine.model.incident import NotificationReason
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.jobs import DeleteJob
-from tests.features.notifications.test_channels import JOB_NOTE
-from tests.features.notifications.test_planning import NotifierScenario
 from tests.kit.cluster import HTTP, cluster, free_ports, job, wait_for
+from tests.kit.features.channels import JOB_NOTE
+from tests.kit.features.notifier import NotifierScenario
 from tests.kit.incidents import incident
 from tests.kit.jobs import DAY, SECOND
 from tests.kit.programs import require_program

@@ -10,15 +10,17 @@ from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.runs.log_text import mask
 from engine.model.runs.report import AttemptReport
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.features.notifications.test_job_incidents import open_titles, settle
-from tests.features.notifications.test_planning import OPENED, RESOLVED, NotifierScenario
+from tests.kit.features.notifier import (
+    COMMAND,
+    OPENED,
+    RESOLVED,
+    NotifierScenario,
+    fail,
+    open_titles,
+    settle,
+)
 
-COMMAND = {"webhook": None, "dispatch": {"type": "command", "command": {"run": "load"}}}
 WARNED = AttemptReport(warnings=("3 rows were rejected", "the file is old"))
-
-
-def fail(story, name, line):
-    story.run(name, 0, error="exit status 1", report=AttemptReport(cause_line=line))
 
 
 def watching_warnings(*jobs):

@@ -16,38 +16,15 @@ import pytest
 from app.features.notifications.channels.chats import PAYLOAD_BUILDERS, payload_builder_for
 from app.features.notifications.sending import (
     OUTPUT_HEADING,
-    NotificationContent,
     Undelivered,
     backend_for,
 )
 from engine.model.incident import NotificationReason
+from tests.kit.features.channels import DOCUMENT, JOB_NOTE, NOTE, RESOLVED_NOTE
 from tests.kit.mailbox import mailbox
 from tests.kit.push import Subscription, claims
 from tests.kit.receiver import receiver
 from tests.kit.services import SERVICES, peer
-
-DOCUMENT = {
-    "id": "inc_1",
-    "kind": "failed",
-    "cause": "HTTP 500",
-    "jobs": ["default/a"],
-    "jobs_total": 1,
-    "opened_at": "2026-12-21T08:00:00Z",
-    "resolved_at": None,
-}
-NOTE = NotificationContent(
-    "msg_1",
-    "inc_1",
-    NotificationReason.OPENED,
-    "größe <a> failed",
-    "HTTP 500\nJobs: a",
-    "",
-    DOCUMENT,
-)
-RESOLVED_NOTE = NOTE._replace(
-    news=NotificationReason.RESOLVED, document=DOCUMENT | {"resolved_at": "2026-12-21T08:10:00Z"}
-)
-JOB_NOTE = NOTE._replace(document={"event": "notification", "job": "default/a"})
 
 
 def test_email_reaches_all_recipients_in_one_thread_per_incident() -> None:

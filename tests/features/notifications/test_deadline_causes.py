@@ -6,7 +6,7 @@ from app.features.notifications.deadline_alerts import deadline_alerts
 from app.features.notifications.planning import GROUP_WAIT_US, plan
 from app.features.notifications.rules import Rule
 from engine.model.kinds.rule import RuleSpec
-from tests.features.notifications.test_rendering import CHANNEL, render
+from tests.kit.features.rendering import CHANNEL, render
 from tests.kit.pipeline import at, open_pipeline
 
 

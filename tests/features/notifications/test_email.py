@@ -16,8 +16,8 @@ from engine.dispatch.egress import Route
 from engine.dispatch.http.outbound import HttpSettings
 from engine.model.incident import NotificationReason
 from engine.model.kinds.channel import redacted_channel_address
-from tests.features.notifications.test_channels import NOTE
 from tests.kit.certificates import Authority
+from tests.kit.features.channels import NOTE
 from tests.kit.incidents import incident
 from tests.kit.mailbox import mailbox
 

@@ -11,9 +11,8 @@ from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
 from engine.state.messages.jobs import CreateJobs, NewJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.snapshot import decode_state, encode_state
-from tests.features.notifications.test_job_incidents import STEP, settle, tick
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.faults import EXPERIMENT, report
+from tests.kit.features.notifier import HOUR, OPENED, RESOLVED, STEP, NotifierScenario, settle, tick
 from tests.kit.jobs import DAY, SECOND, new_job, spec
 
 

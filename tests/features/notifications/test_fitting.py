@@ -9,8 +9,7 @@ from app.features.notifications.channels import apprise
 from app.features.notifications.channels.chats import PAYLOAD_BUILDERS
 from app.features.notifications.fitting import fitted
 from app.features.notifications.layout import Layout
-from tests.features.notifications.test_channels import JOB_NOTE, NOTE
-from tests.features.notifications.test_on_call_services import KEY, sent  # noqa: F401
+from tests.kit.features.channels import JOB_NOTE, KEY, NOTE, sent  # noqa: F401
 
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
 

@@ -20,7 +20,7 @@ from engine.history.export.segments import segment_path
 from engine.model.jobs.dependencies import Dependencies
 from engine.model.runs.execution import Status
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
+from tests.kit.features.notifier import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.jobs import DAY, SECOND
 
 NIGHT = 20 * DAY

@@ -7,18 +7,22 @@ import pytest
 
 from app.features.notifications.planning import plan
 from engine.state.messages.incidents import AnswerIncident, SnoozeIncident
-from tests.features.notifications import test_planning
-from tests.features.notifications.test_causes import COMMAND, fail
-from tests.features.notifications.test_job_incidents import (
+from tests.kit.features import notifier as scenarios
+from tests.kit.features.notifier import (
+    COMMAND,
+    HOUR,
     MINUTE,
+    OPENED,
     REMINDER,
+    RESOLVED,
     UPDATED,
+    NotifierScenario,
     deliver,
+    fail,
     open_titles,
     settle,
     tick,
 )
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.jobs import DAY, new_job
 
 NO_DATABASE = "could not connect to server at warehouse.internal port 5432"
@@ -240,7 +244,7 @@ def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs(monkeypatch):
     story = NotifierScenario(*"ab", **COMMAND)
     story.define("rule", "default", channels=["ops"])
     with monkeypatch.context() as older:
-        older.setattr(test_planning, "plan", partial(plan, level=6))
+        older.setattr(scenarios, "plan", partial(plan, level=6))
         fail(story, "a", NO_DATABASE)
         assert settle(story) == OPENED
         deliver(story)
@@ -254,7 +258,7 @@ def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs(monkeypatch):
 def test_an_incident_of_an_earlier_release_continues_however_its_cause_is_worded(monkeypatch):
     story = NotifierScenario("a", **COMMAND)
     with monkeypatch.context() as older:
-        older.setattr(test_planning, "plan", partial(plan, level=6))
+        older.setattr(scenarios, "plan", partial(plan, level=6))
         fail(story, "a", "did not finish within 1.0 s")
         assert settle(story) == OPENED
         deliver(story)

@@ -14,9 +14,9 @@ from app.features.notifications.sending import Undelivered, backend_for
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
-from tests.features.notifications.test_channels import NOTE
-from tests.features.notifications.test_planning import NotifierScenario
 from tests.kit.api_node import open_api_node
+from tests.kit.features.channels import NOTE
+from tests.kit.features.notifier import NotifierScenario
 from tests.kit.incidents import incident
 from tests.kit.jobs import SECOND
 from tests.kit.receiver import receiver

@@ -14,51 +14,29 @@ from engine.model.workflows.workflow_document import as_job
 from engine.state.messages.executions import (
     CancelExecution,
     ExecutionEnded,
-    Fire,
-    Skip,
-    StartExecutions,
     TriggerJob,
 )
 from engine.state.messages.incidents import AnswerIncident, RecordIncidents
 from engine.state.messages.jobs import CreateJobs, NewJob
 from engine.state.messages.pings import Ping, RecordPings, Signal
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
+from tests.kit.features.notifier import (
+    HOUR,
+    MINUTE,
+    OPENED,
+    REMINDER,
+    RESOLVED,
+    STEP,
+    UPDATED,
+    NotifierScenario,
+    deliver,
+    open_titles,
+    settle,
+    tick,
+)
 from tests.kit.flows import Flows
 from tests.kit.jobs import DAY, SECOND, new_job, spec
 
-MINUTE = 60 * SECOND
-UPDATED, REMINDER = [("ops", "updated")], [("ops", "reminder")]
 SIX = "abcdef"
-STEP = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
-
-
-def settle(story):
-    """Run enough notifier rounds to open or resolve an incident; return the messages."""
-    return story.round() + story.round(GROUP_WAIT_US) + story.round()
-
-
-def open_titles(story):
-    return [incident.title for incident in story.view.incidents() if incident.is_open]
-
-
-def deliver(story):
-    """Mark all messages as delivered."""
-    done = {"due_us": None, "delivered_us": story.log.now}
-    messages = tuple(structs.replace(message, **done) for message in story.incident.messages)
-    incident = structs.replace(story.incident, messages=messages)
-    story.log.ok(RecordIncidents(epoch=story.log.state.epoch, incidents=(incident,)))
-
-
-def tick(story, name, interval=10 * SECOND, skip=""):
-    """Advance to a job's next fire time, and fire or skip it."""
-    log, job = story.log, story.view.job(f"job_{name}")
-    due = story.view.next_us(job.id)
-    log.live(due - log.now)
-    if skip:
-        decided = {"skips": (Skip(job.id, job.generation, due, due, 1, due + interval, skip),)}
-    else:
-        decided = {"fires": (Fire(job.id, job.generation, due, due + interval),)}
-    story.heard.on_committed(log.do(StartExecutions(epoch=log.state.epoch, **decided)))
 
 
 def ping(story, name):

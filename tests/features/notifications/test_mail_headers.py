@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from app.features.notifications.channels.smtp import _build_mail, send
 from app.features.notifications.sending import Attachment, Undelivered
-from tests.features.notifications.test_channels import NOTE
+from tests.kit.features.channels import NOTE
 from tests.kit.mailbox import mailbox
 
 ENCODED_BREAK = "=?utf-8?q?Hi=0D=0AReply-To:_x@example.org?="

@@ -21,8 +21,8 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from engine.state.messages.incidents import RecordIncidents
-from tests.features.notifications.test_planning import NotifierScenario
 from tests.kit.api_node import open_api_node
+from tests.kit.features.notifier import NotifierScenario
 from tests.kit.jobs import SECOND
 
 

@@ -1,20 +1,24 @@
 """Tests the life cycle of alerts in on-call services, from the requests that Apprise makes."""
 
-import io
+# ruff: noqa: F811  # a fixture is imported
+
 import json
 
 import pytest
-import requests
 
 from app.features.notifications.channels import apprise
 from app.features.notifications.on_call_services import SERVICES
 from app.features.notifications.sending import Undelivered
 from engine.model.incident import NotificationReason
-from tests.features.notifications.test_channels import NOTE, RESOLVED_NOTE
+from tests.kit.features.channels import (
+    KEY,
+    NOTE,
+    RESOLVED_NOTE,
+    sent,  # noqa: F401
+)
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::DeprecationWarning")]
 
-KEY = "a1" * 16
 UUID = "11111111-2222-4333-8444-555555555555"
 TEST, NOTICE = RESOLVED_NOTE._replace(is_test=True), RESOLVED_NOTE._replace(document={})
 KEYED = {
@@ -37,25 +41,6 @@ ALIASED = {
     f"jira://{KEY}": "api.atlassian.com",
 }
 UNKEYED = [f"betterstack://{KEY}", f"spike://{KEY}", f"xmatters://{KEY}@acme/{UUID}"]
-
-
-@pytest.fixture
-def sent(monkeypatch):
-    """Run Apprise in this process, and record its requests instead of sending them."""
-    recorded = []
-
-    def record(_adapter, request, **_):
-        recorded.append(request)
-        response = requests.Response()
-        response.status_code, response.raw = 200, io.BytesIO(b'{"requestId": "1"}')
-        return response
-
-    def run(order):
-        assert not apprise._notify(order)
-
-    monkeypatch.setattr(requests.adapters.HTTPAdapter, "send", record)
-    monkeypatch.setattr(apprise, "_run", run)
-    return recorded
 
 
 def test_every_service_has_a_case():

@@ -2,30 +2,22 @@
 
 from __future__ import annotations
 
-import threading
 from typing import Any
 
 import pytest
-from msgspec import structs
 
-from app.features.notifications.alerts import Alert
-from app.features.notifications.collector import AlertCollector
-from app.features.notifications.conditions import ongoing_alerts
-from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
-from app.features.notifications.rules import rules_of
+from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US
 from engine.core.alarms import Alarm, AlarmCode
 from engine.federation.members import Member, Membership
 from engine.federation.register import Register
 from engine.model.circuit import Circuit
 from engine.model.demo import TAGS
-from engine.model.incident import Incident
 from engine.model.jobs.canary import CanaryRule
-from engine.model.kinds import KINDS
 from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Trigger
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.canaries import EndCanary
-from engine.state.messages.cluster import ClaimLeadership, RegisterNode
+from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import (
     Begin,
     RecordExecutions,
@@ -33,97 +25,15 @@ from engine.state.messages.executions import (
     StartExecutions,
     TriggerJob,
 )
-from engine.state.messages.incidents import AnswerIncident, RecordIncidents
+from engine.state.messages.incidents import AnswerIncident
 from engine.state.messages.jobs import DisableJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.messages.regions import NoteRegister
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
-from engine.state.view import View
-from tests.kit.jobs import DAY, SECOND, Log, new_job, spec
-
-HOUR = 3600 * SECOND
-
-
-class NotifierScenario:
-    """In-memory log with jobs, on which notifier rounds can be run."""
-
-    def __init__(self, *jobs: str, **fields: Any):
-        self.log = Log()
-        self.log.now = 20 * DAY
-        self.log.ok(ClaimLeadership(node="n1", nonce="n"))
-        once = {"retry_policy": {"max_attempts": 1}} | fields
-        self.log.with_jobs(*(new_job(name, next_us=30 * DAY, **once) for name in jobs))
-        self.view = View(self.log.state, threading.Lock())
-        self.heard, self.number = AlertCollector(self.view), 0
-        self.history: Any = object()  # no deadline of these scenarios needs to read it
-        self.alarms: list[Alarm] = []
-        self.tallies: dict[str, tuple[int, int]] = {}
-        self.foreseen: list[Alert] | None = []
-        self.spent: list[Alert] | None = []
-        self.define("channel", "ops")
-
-    def define(self, kind: str, name: str, place: str = "default", **document: Any) -> None:
-        if kind == "channel":
-            document |= {"address": "https://chat.example/hook"}
-        written = KINDS[kind].read({"name": name, **document})
-        refs = written.refs if kind == "rota" else ()
-        draft = Draft(kind=kind, namespace=place, name=name, body=written.body, refs=refs)
-        self.log.ok(ApplyResources(save=(draft,)))
-
-    def run(
-        self, name: str, code: int = 200, trigger: Trigger = Trigger.MANUAL, **fields: Any
-    ) -> None:
-        log, key = self.log, f"exe_{self.log.index}"
-        log.now += SECOND
-        log.ok(TriggerJob(job_id=f"job_{name}", execution_id=key, trigger=trigger))
-        execution = log.state.executions[key]
-        if not execution.attempt_started_us:
-            begin = Begin(key, execution.attempt)
-            log.ok(StartExecutions(epoch=log.state.epoch, begins=(begin,)))
-        outcome = AttemptOutcome.SUCCESS if code == 200 else AttemptOutcome.FAILED
-        result = AttemptResult(
-            execution_id=key,
-            attempt=1,
-            outcome=outcome,
-            started_us=log.now,
-            finished_us=log.now,
-            status_code=code,
-            error="" if code == 200 else f"HTTP {code}",
-        )
-        result = structs.replace(result, **fields)
-        self.heard.on_committed(log.do(RecordExecutions(results=(result,))))
-
-    def round(self, later: int = 0) -> list[tuple[str, str]]:
-        """Advance time, run a notifier round, and return (channel, reason) per new message."""
-        self.log.now += later
-        now, rules = self.log.now, rules_of(self.view)
-        self.number, alerts = self.heard.after(self.number, now)
-        forecasts_and_budgets = self.foreseen, self.spent
-        alerts += ongoing_alerts(
-            self.view,
-            rules,
-            lambda: self.alarms,
-            self.tallies,
-            now,
-            *forecasts_and_budgets,
-            history=self.history,
-        )
-        before = {m.id for incident in self.view.incidents() for m in incident.messages}
-        incidents = tuple(plan(self.view, rules, alerts, now))
-        self.log.ok(RecordIncidents(epoch=self.log.state.epoch, incidents=incidents))
-        new = [
-            m for incident in self.view.incidents() for m in incident.messages if m.id not in before
-        ]
-        return [(message.channel.rpartition("/")[2], message.news.value) for message in new]
-
-    @property
-    def incident(self) -> Incident:
-        return self.view.incidents()[-1]
-
-
-OPENED, RESOLVED = [("ops", "opened")], [("ops", "resolved")]
+from tests.kit.features.notifier import HOUR, OPENED, RESOLVED, NotifierScenario
+from tests.kit.jobs import DAY, SECOND, new_job, spec
 
 
 def test_a_failure_and_its_recovery_are_each_reported_once() -> None:

@@ -1,10 +1,8 @@
 """Tests what the messages of incidents contain."""
 
-import asyncio
 import shlex
 
 import pytest
-from msgspec import structs
 
 from app.features.notifications import rendering
 from app.features.notifications.outstanding_work import NAMED_MAX
@@ -12,32 +10,19 @@ from engine.model.incident import AffectedJob, AlertKind, NotificationReason
 from engine.scheduler.workflows import plan_workflows
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.jobs import CreateJobs
-from tests.features.logs.test_api import Node
 from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.logs import Node
+from tests.kit.features.rendering import CHANNEL, OPENED, RESOLVED, about, render
 from tests.kit.incidents import incident
 from tests.kit.jobs import new_job
 from tests.kit.pipeline import TARGET, at, open_pipeline
-
-OPENED, RESOLVED = NotificationReason.OPENED, NotificationReason.RESOLVED
-CHANNEL = {"name": "ops", "address": "http://127.0.0.1/unused"}
 
 
 @pytest.fixture
 async def pipeline(tmp_path):
     async with open_pipeline(tmp_path) as opened:
         yield opened
-
-
-def about(api_node, *names, **fields):
-    jobs = tuple(api_node.store.view.job(f"default/{name}").id for name in names)
-    return incident(jobs=jobs, jobs_total=len(jobs), namespace="default", **fields)
-
-
-async def render(api_node, record, news=OPENED, channel="default/ops", jobs=()):
-    await api_node.context.keyring.ready()
-    message = structs.replace(record.message(f"channel/{channel}", news, 0), jobs=jobs)
-    return await asyncio.to_thread(api_node.sender.note, record, message)
 
 
 @pytest.mark.parametrize("encrypts", [True, False])

@@ -19,8 +19,8 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.incidents import RecordIncidents
 from tests.engine.history.events import make_finding
-from tests.features.workflows.test_api import FakeLeader
 from tests.kit.dated_runs import run_date
+from tests.kit.features.workflows import FakeLeader
 from tests.kit.incidents import incident
 from tests.kit.page_node import (
     PageNode,

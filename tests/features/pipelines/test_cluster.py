@@ -9,9 +9,9 @@ from html import unescape
 import pytest
 
 from app.features.replay.downloads import download_session
-from tests.features.files.test_cluster import day, workers_of
 from tests.features.replay.editor import Editor
 from tests.kit.cluster import ROOT
+from tests.kit.features.files import day, workers_of
 from tests.kit.fixtures.pages import pages_of
 from tests.kit.page_node import assert_rendered, unescaped_texts
 from tests.kit.projects import Project, nodes_with_commands, write_files

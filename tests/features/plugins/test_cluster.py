@@ -10,11 +10,10 @@ from typing import Any
 import pytest
 
 from tests.kit.cluster import HTTP, Cluster, Node, Target, job, target, wait_for
+from tests.kit.features.plugins import add_plugin, run_job, state
 from tests.kit.modules import constant_plugin, plugin
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
-
-STATUS = "/api/v1/plugins/-/status"
 
 
 @pytest.fixture(scope="module")
@@ -28,36 +27,6 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     nodes = Cluster(tmp_path_factory.mktemp("plugins"), 3).start()
     yield nodes
     nodes.stop()
-
-
-def add_plugin(node: Node, name: str, data: bytes, **fields: Any) -> str:
-    """Upload a module, enable it as a plugin, and return its digest."""
-    path = "/api/v1/plugins/-/modules"
-    upload = wait_for(
-        lambda: (
-            (response := HTTP.post(node.url + path, content=data, timeout=60)).is_success
-            and response
-        ),
-        what="the module is compiled, and a majority has it",
-    )
-    module: str = upload.json()["data"]["module"]
-    node.request("POST", "/api/v1/plugins", json={"name": name, "module": module, **fields})
-    wait_for(lambda: state(node, name)["state"] == "on", what=f"{name} is ready on all nodes")
-    return module
-
-
-def state(node: Node, name: str) -> Any:
-    return next(entry for entry in node.request("GET", STATUS)["plugins"] if entry["name"] == name)
-
-
-def run_job(node: Node, name: str) -> Any:
-    """Trigger a job, and return the finished run."""
-    begun = node.request("POST", f"/api/v1/jobs/default/{name}/trigger", json={})
-    path = f"/api/v1/executions/{begun['id']}"
-    return wait_for(
-        lambda: (run := node.request("GET", path))["status"] in ("success", "failed") and run,
-        what=f"a run of {name} is over",
-    )
 
 
 def create_job(node: Node, name: str, url: str, **fields: Any) -> None:

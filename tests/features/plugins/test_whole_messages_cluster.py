@@ -9,8 +9,8 @@ from itertools import count
 
 import pytest
 
-from tests.features.plugins.test_cluster import add_plugin, run_job
 from tests.kit.cluster import Cluster
+from tests.kit.features.plugins import add_plugin, run_job
 from tests.kit.modules import constant_plugin, plugin
 from tests.kit.workers import WorkerProcess
 

@@ -7,29 +7,12 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-import yaml
 
 from engine.core.clock import rfc3339
 from engine.state.messages.cluster import RegisterNode
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
-
-POLICIES, JOBS = "/api/v1/policies", "/api/v1/jobs"
-SECURITY = yaml.safe_load("""
-kind: policy
-id: production-security
-name: Production Security Rules
-type: job
-severity: error
-action: deny
-rules:
-  - name: https-only
-    condition: {field: webhook.url, operator: starts_with, value: "https://"}
-    message: "Production jobs must use HTTPS"
-  - name: timeout-required
-    condition: {field: timeout, operator: exists}
-    message: "Jobs must have a timeout configured"
-""")
+from tests.kit.features.policies import JOBS, POLICIES, SECURITY
 
 
 def job(name: str = "a", url: str = "https://h/", **how: Any) -> dict[str, Any]:

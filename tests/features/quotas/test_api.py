@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from pathlib import Path
-from typing import Any
 
 import httpx
 import pytest
@@ -12,6 +11,7 @@ import pytest
 from engine.state.messages.executions import Fire, StartExecutions
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
+from tests.kit.features.quotas import job, post_ok
 
 Pair = tuple[ApiNode, httpx.AsyncClient]
 
@@ -20,17 +20,6 @@ Pair = tuple[ApiNode, httpx.AsyncClient]
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
     async with scratch_api_node(tmp_path) as opened:
         yield opened
-
-
-def job(name: str, **fields: Any) -> dict[str, Any]:
-    webhook = {"url": "http://127.0.0.1:9/run"}
-    return {"name": name, "schedule": "@daily", "webhook": webhook, "concurrency": "allow"} | fields
-
-
-async def post_ok(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> Any:
-    response = await client.post(f"/api/v1/{path}", json=body, **how)
-    assert response.is_success, response.text
-    return response.json()["data"]
 
 
 async def test_a_run_reports_that_it_waits_for_a_semaphore(pair: Pair) -> None:

@@ -10,9 +10,9 @@ import httpx
 from app.features.regions.health import region_alarms
 from app.features.regions.wiring import coordinator
 from engine.federation.members import Member
-from tests.features.jobs.test_api import document
 from tests.features.regions.lost_region import lose_region
 from tests.kit.api_node import ApiNode
+from tests.kit.features.jobs import document
 
 
 async def test_a_lost_region_raises_an_alarm_and_its_jobs_count_elsewhere(

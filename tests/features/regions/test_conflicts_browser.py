@@ -12,11 +12,11 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import accessibility_violations, idle
 from tests.features.regions.federated import federated
 from tests.kit.api_node import ApiNode
+from tests.kit.browser import accessibility_violations
 from tests.kit.cluster import wait_for
-from tests.kit.console import console_of
+from tests.kit.console import console_of, idle
 from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.browser

@@ -10,9 +10,9 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from engine.federation.members import Member
-from tests.browser.test_console import accessibility_violations, idle
 from tests.features.regions.lost_region import MEMBERS, lose_region
-from tests.kit.console import console_of
+from tests.kit.browser import accessibility_violations
+from tests.kit.console import console_of, idle
 from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.browser

@@ -8,12 +8,10 @@ import pytest
 
 from app.features.regions.sharing import body_of
 from app.features.regions.wiring import coordinator
-from engine.state.messages.replicas import NoteReplicas
-from engine.state.replicas import OPEN, Conflict, ReplicationUpdate
 from pages.regions import regions
 from tests.features.regions.lost_region import lose_region
-from tests.features.resources.test_pages import field
-from tests.kit.api_node import ApiNode
+from tests.kit.console_forms import field
+from tests.kit.features.regions import record_conflict
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
@@ -33,18 +31,6 @@ def region_eu(module_node: ServedNode) -> None:
     with pages_of(module_node.url) as pages:
         pages.client.apply_documents({"documents": documents})
     lose_region(module_node.api_node)
-
-
-def record_conflict(api_node: ApiNode, body: dict[str, Any] | None) -> str:
-    """Record that an edit of the job `load` in the region `ap` was overruled."""
-    store = api_node.store
-    conflict = Conflict(
-        thing="job/default/load", region="ap", at=store.now_us(), body=body, state=OPEN
-    )
-    store.apply(
-        NoteReplicas(epoch=store.view.epoch, notes=ReplicationUpdate(conflicts=(conflict,)))
-    )
-    return conflict.id
 
 
 def test_the_page_shows_takeovers_and_isolation(

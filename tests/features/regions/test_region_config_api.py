@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from engine.model.workflows.workflow import step_job
-from tests.features.quotas.test_api import job, post_ok
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.quotas import job, post_ok
 
 REGION_CONFIG = {"data_residency": ["DE", "FR"], "routing": "fixed", "regions": ["frankfurt"]}
 

@@ -9,8 +9,9 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import THEMES, current_accessibility_violations
+from tests.kit.browser import current_accessibility_violations
 from tests.kit.cluster import Node
+from tests.kit.console import THEMES
 
 pytestmark = pytest.mark.browser
 

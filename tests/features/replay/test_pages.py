@@ -23,7 +23,7 @@ from app.features.replay.downloads import download_session
 from app.features.replay.recordings import recent_recordings
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
-from tests.features.workflows.test_api import FakeLeader
+from tests.kit.features.workflows import FakeLeader
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, unescaped_texts
 from tests.kit.panels import panel_texts

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from itertools import count
-from typing import Any
 
 import pytest
 
 from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.console_forms import field
 from tests.kit.fixtures.pages import Pages, pages_of, write, written
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
@@ -31,11 +31,6 @@ def rota(module_pages: Pages) -> str:
     name = f"week{next(NUMBERS)}"
     module_pages.client.rotas.create({"name": name, "channels": ["ops"], "since": SINCE})
     return name
-
-
-def field(at: Any, kind: str, label: str) -> Any:
-    (match,) = (element for element in at.get(kind) if element.label.removesuffix(" ∗") == label)
-    return match
 
 
 def test_the_form_and_the_yaml_stay_in_sync(module_pages: Pages, rota: str) -> None:

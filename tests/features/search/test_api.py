@@ -12,8 +12,8 @@ from app.features.search import manual
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
-from tests.features.executions.test_api import JOB, trigger
 from tests.kit.api_node import ApiNode
+from tests.kit.features.executions import JOB, trigger
 
 
 async def search_results(

@@ -6,32 +6,16 @@ import shutil
 import pytest
 
 from app.node.datadir import back_up, restore
-from tests.features.setup.test_setup_cluster import shell
 from tests.kit.cluster import job, target, wait_for
+from tests.kit.features.setup import ROTATION, control, generated, restart, shell
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 SECRET = "cluster.raft.secret"
-ROTATION = "/api/v1/cluster/secret/rotation"
-
-
-def control(node, arguments):
-    login = f"chronosctl login {node.url} --user admin < {node.data_dir}/admin-password"
-    return shell(node, f"{login} && chronosctl cluster {arguments}")
-
-
-def generated(node):
-    return json.loads((node.data_dir / "setup/settings.json").read_text())
 
 
 def alarms(node):
     return "\n".join(node.status()["alarms"])
-
-
-def restart(node, settings):
-    node.stop()
-    (node.home / "node.yaml").write_text(json.dumps(settings))
-    node.run("serve", "--config", str(node.home / "node.yaml")).wait_until_healthy()
 
 
 def restored_secret(site, node):

@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from tests.features.setup.test_maintenance_cluster import control, restart
 from tests.kit.cluster import job, target, wait_for
+from tests.kit.features.setup import control, restart
 from tests.kit.releases import check_out
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]

@@ -1,32 +1,20 @@
 """`chronos init --service` and `chronos join --service`, under a stand-in for systemd."""
 
+# ruff: noqa: F811  # a fixture is imported
+
 import json
 import re
-from contextlib import ExitStack
 
 import pytest
 
 from tests.kit.cluster import free_ports, wait_for
-from tests.kit.programs import require_program, require_root
-from tests.kit.servers.systemctl import systemd_host
+from tests.kit.features.setup import (
+    addresses,
+    new_host,  # noqa: F401
+    verify_units,
+)
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
-
-
-@pytest.fixture
-def new_host():
-    require_root()
-    require_program("systemd-analyze", "systemd")
-    with ExitStack() as stack:
-        yield lambda: stack.enter_context(systemd_host("bin"))
-
-
-def addresses():
-    return "--http 127.0.0.1:{} --raft 127.0.0.1:{}".format(*free_ports(2))
-
-
-def verify_units(host):
-    assert host.output(f"systemd-analyze verify {host.units}/*.service") == ""
 
 
 def user_of_command(host, label, **fields):

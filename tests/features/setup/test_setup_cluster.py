@@ -5,11 +5,8 @@ import os
 import re
 import shlex
 import shutil
-import subprocess
-import sys
 import time
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 
@@ -18,28 +15,11 @@ from app.config.load import load_config
 from app.console.embedded import EmbeddedNode, is_healthy_node
 from app.features.setup.protocol import Token
 from tests.kit.certificates import Authority
-from tests.kit.cluster import PATIENCE_S, ROOT, target, wait_for
+from tests.kit.cluster import ROOT, target, wait_for
+from tests.kit.features.setup import shell
 from tests.kit.programs import require_program
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
-
-
-def shell(machine, line):
-    """Run a command line as a machine's user, and return its output."""
-    variables = {
-        "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
-        "XDG_CONFIG_HOME": str(machine.home / "config"),
-        "CHRONOS_URL": machine.url,
-    }
-    result = subprocess.run(
-        ["sh", "-c", line],
-        env=os.environ | variables,
-        capture_output=True,
-        text=True,
-        timeout=PATIENCE_S,
-        check=False,
-    )
-    return result.stdout + result.stderr
 
 
 def run_on_worker(node, file):

@@ -25,17 +25,11 @@ from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import TriggerJob
 from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
 from tests.kit.event_receiver import EventReceiver
+from tests.kit.features.subscriptions import until
 from tests.kit.item_failures import Injector
 
 CRM = "subscription/default/crm"
 KEY = "whsec_bXktc2VjcmV0LXNpZ25pbmcta2V5"
-
-
-async def until(condition: Callable[[], Any]) -> None:
-    """Wait until the condition is true."""
-    async with asyncio.timeout(30):
-        while not condition():  # noqa: ASYNC110  # set by other threads
-            await asyncio.sleep(0.01)
 
 
 async def wait_for_events(program: EventReceiver, path: str, count: int) -> list[dict[str, Any]]:

@@ -13,7 +13,7 @@ from app.features.targets.protocols_api import known_protocols
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets import PROTOCOLS
 from engine.state.messages.executions import RecordExecutions
-from tests.features.resources.test_pages import field
+from tests.kit.console_forms import field
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode

@@ -9,9 +9,9 @@ from typer.testing import CliRunner
 
 from app.cli.main import app
 from app.client.api import ApiClient
-from tests.features.templates.test_editing import SECRET, publish
-from tests.features.templates.test_pages import labelled
 from tests.kit.cluster import cluster, wait_for
+from tests.kit.features.template_edits import SECRET, publish
+from tests.kit.features.templates import labelled
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press
 from tests.kit.workers import WorkerProcess

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.features.templates.test_api import HOOK, NEWER, custom_template
 from tests.kit.api_node import ApiNode
+from tests.kit.features.templates import HOOK, NEWER, custom_template
 from tests.kit.fixtures.cli import Run
 
 SLACK = "notification/slack-message"

@@ -12,7 +12,8 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from engine.core.clock import SystemClock
-from tests.features.templates.test_programs_integration import (
+from tests.kit.certificates import Authority
+from tests.kit.features.template_programs import (
     AWKWARD,
     NUMBERS,
     SECRET,
@@ -20,7 +21,6 @@ from tests.features.templates.test_programs_integration import (
     Postgres,
     shell_out,
 )
-from tests.kit.certificates import Authority
 from tests.kit.projects import Project, nodes_with_commands, package_index
 from tests.kit.servers import PASSWORD, data_tools
 from tests.kit.servers.mariadb import mariadb

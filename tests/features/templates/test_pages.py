@@ -9,25 +9,13 @@ import pytest
 from app.client.errors import Unreachable
 from app.features.templates.calls import export_yaml, publish_yaml
 from app.sdk.chronos_client.calls import Templates
-from tests.features.templates.test_api import HOOK, custom_template
+from tests.kit.features.templates import HOOK, custom_template, install_digest, labelled
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.panels import panel_params
 
 SLACK = "notification/slack-message"
 DIGEST = "reporting/sales-digest"
-
-
-def install_digest(pages: Pages, namespace: str) -> str:
-    """Publish the first version of the custom template, and return the ID of a job from it."""
-    publish_yaml(pages.client, custom_template(), namespace)
-    request = {"values": {"team": "emea", "token": "s3cret-token"}, "namespace": namespace}
-    return pages.client.templates.install("reporting", "sales-digest", request)["id"]
-
-
-def labelled(elements, label: str):
-    (element,) = (element for element in elements if label in element.label)
-    return element
 
 
 def test_an_empty_list_of_installed_jobs_says_so(pages: Pages) -> None:

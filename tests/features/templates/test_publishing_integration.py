@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from tests.features.templates.test_api import custom_template
 from tests.kit.cluster import Node, cluster, wait_for
+from tests.kit.features.templates import custom_template
 
 pytestmark = pytest.mark.slow
 

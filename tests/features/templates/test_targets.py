@@ -14,7 +14,7 @@ from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.target_document import TYPES
 from engine.model.templates.template_document import parse_template
-from tests.features.templates.test_api import custom_template, data, publish
+from tests.kit.features.templates import custom_template, data, publish
 from tests.kit.page_node import press, unescaped_texts
 
 VALUE = "{{v}}"

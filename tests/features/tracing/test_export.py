@@ -18,11 +18,10 @@ from app.features.tracing.exporter import TraceExporter
 from app.features.tracing.settings import TracesSettings
 from engine.core.clock import SystemClock
 from engine.core.extras import install_advice
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.collector import Collector
-from tests.kit.jobs import known, spec
+from tests.kit.features.tracing import failed_attempt
 from tests.kit.servers.clouds import ACCOUNT, Clouds
 
 
@@ -47,28 +46,6 @@ def collector() -> Iterator[Collector]:
     server = Collector()
     yield server
     server.close()
-
-
-def failed_attempt(number: int = 1) -> TraceRecord:
-    execution = Execution(
-        id=f"exe_{number}",
-        job_id="job_a",
-        job_version=1,
-        trigger=Trigger.SCHEDULE,
-        scheduled_us=1_000,
-        status=Status.RUNNING,
-        attempt_started_us=2_000,
-    )
-    result = AttemptResult(
-        execution_id=execution.id,
-        attempt=1,
-        outcome=AttemptOutcome.FAILED,
-        started_us=3_000,
-        finished_us=4_000,
-        error="HTTP 500",
-        status_code=500,
-    )
-    return TraceRecord(known("job_a", spec()), execution, result, None)
 
 
 class RunningExporter:

@@ -15,9 +15,9 @@ from cloudevents.core.v1.event import CloudEvent
 
 from engine.model.events.event import event_of, identity_of
 from engine.model.expressions import runtime
-from tests.features.triggers.test_api import JOB, ORDER, post_ok, send
 from tests.kit.access import config_with_auth, issue_key
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.triggers import JOB, ORDER, post_ok, send
 
 EVENTS = "/api/v1/events"
 BINARY = {"ce-specversion": "1.0", "ce-id": "1", "ce-source": "/shop", "ce-type": "order.paid"}

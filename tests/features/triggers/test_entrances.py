@@ -12,7 +12,7 @@ from engine.core.errors import InvalidDocument
 from engine.dispatch.source import SourceMessage, event_from_message
 from engine.model.events.event import BATCH, STRUCTURED
 from engine.model.jobs.cloudevent import BINDINGS, HTTP
-from tests.features.triggers.test_api import JOB, post_ok
+from tests.kit.features.triggers import JOB, post_ok
 
 HOOK = "/hooks/default/hook"
 TOKEN = {"Authorization": "Bearer a-long-enough-secret"}

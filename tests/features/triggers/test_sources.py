@@ -26,6 +26,7 @@ from engine.history.queries.events import latest_events
 from engine.model.connection import Connection
 from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.clocks import SetClock
+from tests.kit.features.triggers import until
 from tests.kit.injection import InjectedError
 
 
@@ -108,12 +109,6 @@ async def running(read: SourceManager) -> AsyncIterator[None]:
     finally:
         task.cancel()
         await asyncio.wait([task])
-
-
-async def until(condition: Any) -> None:
-    async with asyncio.timeout(10):
-        while not condition():  # noqa: ASYNC110  # there is no event to wait on
-            await asyncio.sleep(0.01)
 
 
 def queued_events(api_node: ApiNode) -> list[Any]:

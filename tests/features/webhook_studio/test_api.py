@@ -9,9 +9,9 @@ import httpx
 import pytest
 
 from engine.core.clock import SystemClock
-from tests.analytics.advice.test_signatures import PUBLISHED
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.advice import PUBLISHED
 
 BINS = "/api/v1/bins/hooks/-/captures"
 

@@ -17,7 +17,7 @@ import pytest
 from analytics.advice.signatures import diagnose
 from app.features.webhook_studio.wiring import request_bins
 from engine.model.events.signatures import SCHEMES, Hook
-from tests.integration.test_http_dispatch import scripted_target
+from tests.kit.engine.http_bench import scripted_target
 from tests.kit.served import ServedNode
 
 GOOD = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Type: text/plain\r\n\r\nok"

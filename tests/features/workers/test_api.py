@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from pathlib import Path
-from typing import Any
 
 import httpx
 import pytest
@@ -17,52 +16,7 @@ from engine.state.worker_registry import SILENCE_US
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.cluster import wait_for
-
-ROOT = {"Authorization": "Bearer an-administrator's-key"}
-W1 = "/api/v1/workers/w1"
-
-
-async def pending_run(
-    api_node: ApiNode,
-    client: httpx.AsyncClient,
-    name: str = "a",
-    headers: Any = None,
-    **fields: Any,
-) -> str:
-    """Create a run that waits for a worker with host=db1, and return its ID."""
-    command = {"run": "echo", "labels": {"host": "db1"}, **fields.pop("command", {})}
-    document = {
-        "name": name,
-        "schedule": "@daily",
-        "concurrency": "allow",
-        "dispatch": {"type": "command", "command": command},
-        **fields,
-    }
-    created = await client.post("/api/v1/jobs", json=document, headers=headers)
-    assert created.status_code == 201, created.text
-    job = created.json()["data"]["id"]
-    run = await client.post(f"/api/v1/jobs/{job}/trigger", headers=headers)
-    identity = str(run.json()["data"]["id"])
-    api_node.begin(identity)
-    return identity
-
-
-async def join(client: httpx.AsyncClient, path: str = W1, **options: Any) -> httpx.Response:
-    body = {"session": "s", "labels": {"host": "db1"}, "places": 2}
-    return await client.put(path, json=body, **options)
-
-
-async def claim(client: httpx.AsyncClient, path: str = W1, **asked: Any) -> Any:
-    headers = asked.pop("headers", None)
-    body = {"session": "s", "turn": 1, **asked}
-    response = await client.post(f"{path}/claim", json=body, headers=headers)
-    assert response.status_code == 200, response.text
-    return response.json()["data"]
-
-
-def run_report(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
-    ran = {"began": True, "exit_status": 0, "output": "done"} | ran
-    return {"execution_id": run, "attempt": attempt, "took_us": 1_000, "ran": ran}
+from tests.kit.features.workers import ROOT, W1, claim, join, pending_run, run_report
 
 
 async def test_a_run_is_claimed_and_reported(api_node: ApiNode, client: httpx.AsyncClient) -> None:

@@ -9,14 +9,12 @@ from engine.state.features import level_needed_by
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import NoteWorkers
 from engine.state.worker_registry import SILENCE_US
-from tests.features.workers.test_api import ROOT, claim, run_report
-from tests.features.workflows.test_api import FakeLeader, response_data
 from tests.kit.access import config_with_auth, issue_key
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.workers import CONFIG, ROOT, STEP, claim, run_report
+from tests.kit.features.workflows import FakeLeader, response_data
 
 PATH = "/api/v1/workflows/default/nightly"
-CONFIG = {"run": "true", "labels": {"role": "web"}, "env": {"WORKER": "${{ item }}"}}
-STEP = {"type": "script", "every_worker": True, "config": CONFIG}
 ONCE = {"retry_policy": {"max_attempts": 1}}
 
 

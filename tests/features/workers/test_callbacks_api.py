@@ -7,10 +7,10 @@ from typing import Any
 import httpx
 import pytest
 
-from app.node.callback_tokens import SealedCallbacks
 from engine.dispatch.http.async_targets import TOKEN_HEADER
 from engine.state.messages.executions import Begin, StartExecutions
 from tests.kit.api_node import ApiNode
+from tests.kit.features.workers import token
 from tests.kit.sizes import sampled
 
 ACCEPTED = {"timeout": "2h", "silence": "10m"}
@@ -29,13 +29,6 @@ async def accepted_run(
     run = (await client.post("/api/v1/jobs/default/a/trigger")).json()["data"]["id"]
     api_node.begin(run)
     return run, token(api_node, run)
-
-
-def token(api_node: ApiNode, run: str, attempt: int = 1) -> dict[str, str]:
-    callbacks = SealedCallbacks(api_node.keyring, "http://node:8080/")
-    callback = callbacks.for_attempt(run, attempt)
-    assert callback.url == f"http://node:8080/api/v1/executions/{run}"
-    return {TOKEN_HEADER: callback.token}
 
 
 async def test_a_target_reports_progress_and_completion(

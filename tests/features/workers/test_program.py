@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -24,10 +24,10 @@ from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.commands.shim import GRACE_S
 from engine.logs.frames import Stream
 from engine.state.worker_registry import SILENCE_US
-from tests.features.workers.test_api import join, pending_run
 from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.commands import ALL
+from tests.kit.features.workers import join, pending_run, wait_until
 from tests.kit.injection import InjectedError
 from tests.kit.sizes import sampled
 
@@ -89,13 +89,6 @@ def closed() -> Iterator[None]:
     yield
     while JOURNALS:
         JOURNALS.pop().close()
-
-
-async def wait_until(condition: Callable[[], Any]) -> None:
-    while True:
-        if condition():
-            return
-        await asyncio.sleep(0.01)
 
 
 async def until(api_node: ApiNode, run: str, status: str) -> Any:

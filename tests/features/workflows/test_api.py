@@ -3,104 +3,23 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
 
 import httpx
 import pytest
 
 from engine.model.jobs.canary import CanaryRule
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
-from engine.scheduler.steps_due import DueWorkflowRuns
-from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
-from tests.features.workers.test_api import W1, claim, join, run_report
-from tests.features.workers.test_callbacks_api import token
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
+from tests.kit.features.workers import W1, claim, join, run_report, token
+from tests.kit.features.workflows import NIGHTLY, FakeLeader, response_data
 from tests.kit.sizes import sampled
 
-NIGHTLY: dict[str, Any] = {
-    "name": "nightly",
-    "inputs": {"day": "today"},
-    "nodes": {
-        "extract": {"type": "http", "config": {"url": "http://h/${{ inputs.day }}"}},
-        "load": {
-            "type": "http",
-            "config": {"url": "http://h/load"},
-            "each": "steps.extract.output",
-        },
-        "sign": {"type": "approval", "config": {"message": "Publish it?"}},
-        "publish": {"type": "http", "config": {"url": "http://h/publish"}},
-    },
-    "edges": ["extract -> load", "load -> sign", "sign -> publish"],
-}
 RETRIES = {"max_attempts": 1}
-
-
-class FakeLeader:
-    """Test driver that advances workflows like a leader and fakes the targets' responses."""
-
-    def __init__(self, api_node: ApiNode):
-        self.api_node = api_node
-        self.due = DueWorkflowRuns(api_node.store.view)
-        api_node.replica.subscribe(self.due.on_committed)
-        self.broken: set[str] = set()
-        self.called: list[str] = []
-        self.responses = {"extract": "[1, 2]"}
-
-    def finish(self) -> None:
-        while self.step():
-            pass
-
-    def advance(self) -> bool:
-        """Start the runs and steps that are due. Return False if there are none."""
-        store, view = self.api_node.store, self.api_node.store.view
-        prepared = self.api_node.prepare()
-        if waiting := [run for run in view.open_executions() if run.starts_at_due_time]:
-            begins = tuple(Begin(run.id, run.attempt) for run in waiting)
-            store.apply(StartExecutions(epoch=view.epoch, begins=begins))
-        if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):
-            store.apply(command)
-        return bool(self.api_node.prepare() or prepared or waiting or command)
-
-    def step(self) -> bool:
-        has_advanced, store = self.advance(), self.api_node.store
-        runs = store.view.open_executions()
-        running = [run for run in runs if run.status is Status.RUNNING and run.lease is None]
-        if running:
-            store.apply(RecordExecutions(results=tuple(map(self._answer, running))))
-        return has_advanced or bool(running)
-
-    def name_of(self, execution: Any) -> str:
-        job = self.api_node.store.view.sent_by(execution)
-        assert job is not None
-        return job.name.removeprefix("nightly.").removeprefix("a.")
-
-    def _answer(self, execution: Any) -> AttemptResult:
-        name = self.name_of(execution)
-        self.called.append(name)
-        is_broken = name in self.broken
-        return AttemptResult(
-            execution_id=execution.id,
-            attempt=execution.attempt,
-            outcome=AttemptOutcome.FAILED if is_broken else AttemptOutcome.SUCCESS,
-            started_us=execution.attempt_started_us,
-            finished_us=execution.attempt_started_us + 1,
-            status_code=400 if is_broken else 200,
-            error="HTTP 400" if is_broken else "",
-            response=self.responses.get(name, "{}"),
-            retry_after_us=None if is_broken else 0,
-        )
 
 
 @pytest.fixture
 def leader(api_node: ApiNode) -> FakeLeader:
     return FakeLeader(api_node)
-
-
-async def response_data(request: Any, status: int = 200) -> Any:
-    response = await request
-    assert response.status_code == status, response.text
-    return response.json()["data"]
 
 
 async def test_a_failed_workflow_is_restarted_and_approved(

@@ -8,8 +8,7 @@ from engine.model.jobs.document import parse_job
 from engine.model.workflows.workflow_document import as_job
 from engine.model.workflows.workflow_warnings import workflow_warnings
 from engine.state.features import level_needed_by
-from tests.features.workflows.test_api import response_data
-from tests.features.workflows.test_workflow_resume_api import PATH, Workflows, call, delete_run
+from tests.kit.features.workflows import PATH, Workflows, call, delete_run, response_data
 
 CHAIN = {name: call(name) for name in ("extract", "build", "check")}
 EDGES = ["extract -> build", "build -> check"]

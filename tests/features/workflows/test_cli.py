@@ -10,9 +10,9 @@ import pytest
 
 from app.features.resources import stored
 from engine.state.messages.workers import RegisterWorker
-from tests.features.workers.test_broadcast_api import STEP
-from tests.features.workflows.test_api import NIGHTLY, FakeLeader
 from tests.kit.api_node import ApiNode
+from tests.kit.features.workers import STEP
+from tests.kit.features.workflows import NIGHTLY, FakeLeader
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 

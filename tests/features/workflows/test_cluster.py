@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from tests.app.node.test_expression_sandbox import LARGE_STRING
 from tests.kit.cluster import Cluster, Target, cluster, target, wait_for
+from tests.kit.features.expressions import LARGE_STRING
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

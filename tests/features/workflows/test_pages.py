@@ -13,7 +13,7 @@ from app.formats.workflow_text import workflow_document_from_text, workflow_sour
 from pages.jobs.definition import EDITOR_PARAMS
 from pages.workflows.editor import TYPES
 from pages.workflows.timeline import step_bars
-from tests.features.workflows.test_api import FakeLeader
+from tests.kit.features.workflows import FakeLeader
 from tests.kit.fixtures.pages import Pages, write, written
 from tests.kit.page_node import assert_rendered, buttons, field, press, unescaped_texts
 from tests.kit.served import ServedNode

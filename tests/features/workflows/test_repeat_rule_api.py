@@ -3,13 +3,13 @@
 import pytest
 
 from engine.model.runs.outcome import STOPPED_SUFFIX
-from tests.features.workflows.test_api import response_data
-from tests.features.workflows.test_workflow_resume_api import (
+from tests.kit.features.workflows import (
     BACKUP,
     BACKUP_EDGES,
     PATH,
     Workflows,
     call,
+    response_data,
     states,
 )
 

@@ -5,8 +5,7 @@ import pytest
 from engine.core.clock import DAY_US, rfc3339
 from engine.scheduler.backfills import plan_backfills
 from engine.scheduler.redrives import plan_redrives
-from tests.features.workflows.test_api import response_data
-from tests.features.workflows.test_workflow_resume_api import PATH, Workflows, call
+from tests.kit.features.workflows import PATH, Workflows, call, response_data
 
 pytestmark = pytest.mark.slow
 

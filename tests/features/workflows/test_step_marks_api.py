@@ -2,10 +2,9 @@
 
 import pytest
 
-from tests.features.workflows.test_api import response_data
-from tests.features.workflows.test_workflow_resume_api import PATH, Workflows, call, states
 from tests.kit.access import config_with_auth, issue_key
 from tests.kit.api_node import scratch_api_node
+from tests.kit.features.workflows import PATH, Workflows, call, response_data, states
 
 TWICE = {"retry_policy": {"max_attempts": 2}}
 SUB = {"type": "sub_workflow", "config": {"workflow": "inner"}}

@@ -5,57 +5,23 @@ import pytest
 from engine.history.storage.transfer import SCHEMA, unpack
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
-from tests.features.workflows.test_api import FakeLeader, response_data
+from tests.kit.features.workflows import (
+    BACKUP,
+    BACKUP_EDGES,
+    PATH,
+    Workflows,
+    call,
+    delete_run,
+    response_data,
+    states,
+)
 from tests.kit.flows import Flows
 from tests.kit.sizes import sampled
-
-PATH = "/api/v1/workflows/default/nightly"
-
-
-def call(path, **fields):
-    config = {"url": f"http://h/{path}"}
-    return {"type": "http", "config": config, "retry_policy": {"max_attempts": 1}, **fields}
-
-
-class Workflows(FakeLeader):
-    """Driver for the workflow `nightly`. A request fails if its path is in `broken`."""
-
-    def __init__(self, api_node, client):
-        super().__init__(api_node)
-        self.client = client
-
-    def name_of(self, execution):
-        job = self.api_node.store.view.sent_by(execution)
-        return (execution.change.url if execution.change else job.spec.url).rpartition("/")[2]
-
-    async def create(self, nodes, *edges, name="nightly", **fields):
-        document = {"name": name, "nodes": nodes, "edges": edges, **fields}
-        response = await self.client.post("/api/v1/workflows", json=document)
-        assert response.status_code == 201, response.text
-        return response
-
-    async def start(self, path="trigger", *, broken=(), at=PATH, **body):
-        self.broken, self.called = set(broken), []
-        run = await response_data(self.client.post(f"{at}/{path}", json=body), 202)
-        self.finish()
-        return await response_data(self.client.get(f"{at}/runs/{run['id']}"))
-
-    async def resume(self, run, **options):
-        return await self.start(f"runs/{run['id']}/restart", **options)
-
-    async def rejection(self, run, **body):
-        response = await self.client.post(f"{PATH}/runs/{run['id']}/restart", json=body)
-        assert response.status_code == 409, response.text
-        return response.text
 
 
 @pytest.fixture
 def workflows(api_node, client):
     return Workflows(api_node, client)
-
-
-def states(run):
-    return {name: state["status"] for name, state in run["node_states"].items()}
 
 
 async def test_only_failed_entries_run_again_however_often_a_run_is_resumed(workflows):
@@ -179,13 +145,6 @@ async def test_a_step_that_only_an_input_names_keeps_its_output(workflows):
     assert workflows.called == ["mk", "use1"]
 
 
-def delete_run(api_node, run):
-    """Remove a run from the history, as a retention rule for its job does."""
-    assert api_node.history.wait_for(api_node.store.index, 60)
-    with api_node.history.cursor() as db:
-        db.execute("DELETE FROM executions WHERE id = $id", {"id": run})
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("consent", [{"force": True}, {"from": ["sub"]}])
 async def test_a_sub_workflow_whose_run_was_deleted_restarts_only_on_request(
@@ -283,8 +242,6 @@ async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(work
         assert ("workflow_records" in tables) is has_records
 
 
-BACKUP = {"mount": call("mount"), "copy": call("copy"), "unmount": call("unmount", undoes="mount")}
-BACKUP_EDGES = "mount -> copy", "copy -> unmount: complete"
 CHECK = {"type": "condition", "config": {"expression": "false"}}
 GUARDED = {"prep": call("prep"), "ok": CHECK, "drop": call("drop")}
 DELAYS = {name: {"type": "delay", "config": {"duration": "20h"}} for name in "ab"}
