@@ -55,7 +55,7 @@ read_options() {
 
 # If the command starts a batch script, its #SBATCH lines apply, as they would with sbatch.
 read_batch_script() {
-  local first second script word
+  local first second script word interpreter
   directives=
   read -r first second _ <<<"$JOB_COMMAND"
   [ "${first##*/}" != sbatch ] ||
@@ -64,11 +64,14 @@ read_batch_script() {
   [[ $script = /* ]] || script=${CHRONOS_CODE:-$SHARED_DIRECTORY}/$script
   [ -f "$script" ] || return 0
   directives=$(LC_ALL=C sed -n '/^[[:space:]]*[^#[:space:]]/q; /^#SBATCH/p' "$script")
-  [ -n "$directives" ] || return 0
   while read -r word; do refuse_unusable "$word"; done < <(sed 's/[[:space:]]#.*//' <<<"$directives" | tr -s ' \t' '\n')
-  # sbatch does not need a script to be executable.
-  if [[ $first != bash && $first != sh ]]; then
-    if [ -x "$script" ]; then [[ $first = */* ]] || JOB_COMMAND=./$JOB_COMMAND; else JOB_COMMAND="bash $JOB_COMMAND"; fi
+  interpreter=$(LC_ALL=C sed -n '1{s/\r$//; s/^#![[:space:]]*//p; q;}' "$script")
+  if [[ $first = bash || $first = sh || -z $directives$interpreter ]]; then return; fi
+  # sbatch does not need a script to be executable, and obeys its first line, such as #!/bin/bash -e.
+  if [ -x "$script" ]; then
+    [[ $first = */* ]] || JOB_COMMAND=./$JOB_COMMAND
+  else
+    JOB_COMMAND="${interpreter:-bash} $JOB_COMMAND"
   fi
 }
 
@@ -139,15 +142,27 @@ share() {
 submit() (
   share CHRONOS_CODE code && share CHRONOS_UPSTREAM upstream && share CHRONOS_FILES files || exit
   export CHRONOS_OUTPUT=$folder/values
+  cd "${CHRONOS_CODE:-$SHARED_DIRECTORY}" || exit # this becomes the job's SLURM_SUBMIT_DIR
   sbatch --no-requeue "${options[@]}" --parsable --hold --job-name="$job_name" \
-    --chdir="${CHRONOS_CODE:-$SHARED_DIRECTORY}" --open-mode=append \
+    --chdir="$PWD" --open-mode=append \
     --output="${folder//%/%%}/output" --error="${folder//%/%%}/output" \
     "$folder/script"
 )
 
+# Slurm sends the signals of --signal=B:... only to this script, so it passes them on. An exit code
+# after SIGTERM is not recorded, because a cancelled job may still exit with 0.
 write_script() {
-  printf '#!/bin/bash\n%s\nbash -c %q\ncode=$?\necho $code >%q\nexit $code\n' \
-    "$directives" "$JOB_COMMAND" "$folder/exit-code" >"$folder/script"
+  cat >"$folder/script" <<END
+#!/bin/bash
+$directives
+(trap - INT QUIT; exec bash -c $(printf %q "$JOB_COMMAND")) &
+pid=\$! signal= is_terminated=
+for name in USR1 USR2 INT HUP; do trap "signal=1; kill -\$name \$pid" \$name; done
+trap 'signal=1 is_terminated=1; kill -TERM \$pid 2>/dev/null' TERM
+while wait \$pid; code=\$?; [ -n "\$signal" ]; do signal=; done
+[ -n "\$is_terminated" ] || echo \$code >$(printf %q "$folder/exit-code")
+exit \$code
+END
 }
 
 submit_or_attach() {

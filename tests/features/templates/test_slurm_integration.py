@@ -74,6 +74,32 @@ def test_a_batch_script_keeps_its_directives(start, slurm, tmp_path):
     assert slurm.states(nested.id) == []
 
 
+@pytest.mark.parametrize(
+    ("lines", "state"),
+    [
+        (["#!/bin/bash -e", "false", "echo published"], "FAILED"),
+        (["#!/usr/bin/env python3", "import sys"], "COMPLETED"),
+        (["#!/bin/sh", 'cd "$SLURM_SUBMIT_DIR" && test -d chronos-runs'], "COMPLETED"),
+        (
+            [
+                "#!/bin/bash",
+                "trap 'kill $!; exit 0' USR1",
+                "sleep 60 & scancel --batch --signal=USR1 $SLURM_JOB_ID",
+                "wait; exit 1",
+            ],
+            "COMPLETED",
+        ),
+    ],
+    ids=["options", "interpreter", "submit-directory", "signal"],
+)
+def test_a_batch_script_behaves_as_with_sbatch(start, slurm, tmp_path, lines, state):
+    script = tmp_path / "train.sbatch"
+    script.write_text("\n".join(lines) + "\n")
+    run = start(str(script))
+    is_success = run.result()["status"] == "success"
+    assert (is_success, slurm.states(run.id)) == (state == "COMPLETED", [state])
+
+
 def test_a_failure_has_the_exit_code_and_the_cause(start, slurm):
     run = start("echo \"KeyError: 'amount'\" >&2; exit 3")
     result = run.result()
