@@ -94,7 +94,7 @@ def _guarded_values(spec: JobSpec) -> dict[str, Any]:
         if key in _SOURCE_TAGS or key.startswith(_SOURCE_TAG_PREFIXES)
     }
     template_values = dict(parse_qsl(values["tags"].pop(VALUES_TAG, ""), keep_blank_values=True))
-    values["template's values"] = _without(template_values, _HARMLESS_TEMPLATE_VALUES)
+    values["tags"][VALUES_TAG] = _without(template_values, _HARMLESS_TEMPLATE_VALUES)
     if spec.target is not None:  # its address follows from the options, in each release's own way
         options = dict(spec.target.options)
         if spec.is_workflow:
