@@ -51,7 +51,7 @@ install_packages() {{
         PIP_ROOT_USER_ACTION=ignore python3 -m pip install --quiet --disable-pip-version-check \\
             --no-cache-dir --target uv {uv} ||
             fail "its packages could not be installed, because pip could not install uv; use an \\
-image with uv, or let the container reach a package index"
+image with uv, or one with pip that can reach a package index"
         export PATH="$PATH:$scratch/uv/bin"
     fi
     uv venv --quiet --no-project {python} venv &&

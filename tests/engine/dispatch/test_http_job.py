@@ -269,6 +269,7 @@ def test_refused_credentials_leave_the_attempt_to_be_tracked_again(site):
 def test_a_job_that_the_server_has_forgotten_is_not_submitted_again(site):
     site.send()
     site.job()
+    wait_for(lambda: sum(request.method == "GET" for request in site.server.requests) > 3)
     site.api.jobs.clear()
     assert "the server no longer knows the remote job" in site.result().error
     assert not site.api.jobs
@@ -342,6 +343,14 @@ def test_a_brief_404_does_not_abandon_a_job(site, monkeypatch):
     wait_for(lambda: not site.api.faults["GET"])
     job.result = site.success
     assert (site.result().outcome, len(site.api.jobs)) == (AttemptOutcome.SUCCESS, 1)
+
+
+@only_ray
+def test_a_status_that_was_never_found_rules_out_a_retry(site):
+    site.send(status="GET /absent/{remote_id}")
+    result = site.result()
+    assert (result.outcome, result.retry_after_us) == (AttemptOutcome.LOST, None)
+    assert "correct status" in result.error
 
 
 @only_databricks

@@ -183,7 +183,9 @@ class Submission(RemoteWork):
         return True
 
     def _with_id(self, line: str) -> str:
-        return line.replace(REMOTE_ID, quote(str(self._id), safe=""))
+        # An ID such as projects/a/jobs/5 is a path, but no ID may lead out of the declared one.
+        is_path = {"", ".", ".."}.isdisjoint(str(self._id).split("/"))
+        return line.replace(REMOTE_ID, quote(str(self._id), safe="/" if is_path else ""))
 
     def _status_text(self, path: str) -> str:
         """Return a field of the latest status as text, or "" unless it has a single value."""
@@ -202,6 +204,13 @@ class Submission(RemoteWork):
 
     async def has_ended(self, *, is_cached: bool) -> bool:
         if not await self._has_status(self._id, is_expected=True):
+            if not self._status:
+                # The request is probably wrong, and a retry would start the work a second time.
+                self.allows_retry = False
+                raise Vanished(
+                    f"the remote job {self._id} was submitted, but its status was never found "
+                    "(HTTP 404); check the job on the server, and correct status"
+                )
             raise Vanished(f"the server no longer knows the remote job {self._id} (HTTP 404)")
         field = self._options.state_field
         if state := self._status_text(field)[:REASON_CHARS_MAX]:
