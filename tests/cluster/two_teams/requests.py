@@ -89,6 +89,10 @@ def _paths(route: Route, team: Team) -> Iterator[str]:
         values["ref"] = [ids["workflow"]]
     elif collection == "jobs" and ("/code" in path or path.endswith("/results")):
         values["ref"] = [ids["command"]]
+    elif collection == "jobs" and "/template" in path:
+        values["ref"].append(ids["installed"])
+    elif collection == "templates":
+        values["name"].append(f"{team.name}-code")
     elif collection in ("teams", "namespaces"):
         values["ref"] = [team.name]
     elif collection in ("users", "keys"):

@@ -283,6 +283,7 @@ class Team:
                 f"templates?namespace={self.name}",
                 template | {"title": canary("template"), "job": job},
             )
+        self._install_template_with_code()
         self.send_event("order.paid", canary("event"))
 
         ping = user.get(f"jobs/{ids['heartbeat']}")["ping"]
@@ -291,6 +292,16 @@ class Team:
         path = user.get(f"bins/{self.name}/known")["capture_path"]
         captured = user.send("POST", path, {"order": canary("capture")})
         ids["capture"] = captured.headers["x-chronos-capture"]
+
+    def _install_template_with_code(self) -> None:
+        name, query = f"{self.name}-code", f"?namespace={self.name}"
+        job = {"schedule": "@daily", "command": {"run": "sh main.sh", "labels": LABELS}}
+        template = {"category": "reporting", "name": name, "version": "1.0.0", "job": job}
+        template |= {"title": self.canary("template"), "code": {"digest": self._upload_code()}}
+        self._root.post(f"templates{query}", template)
+        request = {"name": self.canary("installed"), "namespace": self.name, "enabled": False}
+        installed = self._root.post(f"templates/reporting/{name}/install{query}", request)
+        self._remember("installed", installed["id"])
 
     def wait_for_alerts(self) -> None:
         """Wait for the incident, alarms and deliveries that the team's history causes."""
