@@ -91,7 +91,7 @@ def _embeds_secret(text: str, *, is_code: bool) -> bool:
     for name in _ASSIGNED_NAME.finditer(text):
         if may_name_credential(name[1]) and (value := _ASSIGNED_VALUE.match(text, name.end())):
             bare = "" if is_code else value["bare"]
-            is_format = is_code and value["quoted"] == "%s"  # as in a call of printf
+            is_format = value["quoted"] == "%s"  # as in a call of printf
             if not is_format and is_credential(name[1], value["quoted"] or bare or ""):
                 return True
     return is_code and any(map(is_literal, _SQL_PASSWORD.findall(text)))

@@ -10,6 +10,7 @@ from app.features.templates.marketplace import built_in, by_name
 from app.features.templates.template_form import fill_template, template_form
 from engine.core.errors import InvalidDocument
 from engine.guard.command_edits import changed_command_field
+from engine.model.credentials.literal_secrets import literal_secrets
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.templates.template_document import sample_values, validate_template_values
 from tests.kit.jobs import known
@@ -265,3 +266,9 @@ def test_only_values_that_change_a_command_need_its_permission(values, is_harmle
         return parse_job(fill_template(by_name(built_in()), document, None, Defaults())[0])[0]
 
     assert (changed_command_field(spec_with({}), spec_with(values)) == "") is is_harmless
+
+
+def test_no_built_in_script_looks_like_a_secret_in_an_export():
+    commands = {e.newest.name: e.newest.job.get("dispatch", {}).get("command") for e in built_in()}
+    scripts = [(name, command["run"]) for name, command in commands.items() if command]
+    assert [name for name, script in scripts if any(literal_secrets(script, "run", ("run",)))] == []
