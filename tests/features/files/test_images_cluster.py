@@ -256,7 +256,9 @@ def test_packages_that_cannot_be_installed_fail_the_run(project):
     without_python = job_in("container", "shell", "echo ran")
     offline = {"run": "echo ran", "env": {"PIP_RETRIES": "0"}}
     project.apply(without_python, job_in("container", "offline", offline, PYTHON_IMAGE))
-    assert "no packages are installed]\nran" in project.succeed("shell-container")["response"]
+    # The notice is on standard error, so it may come before or after the output.
+    response = project.succeed("shell-container")["response"]
+    assert ("no packages are installed]" in response, "ran\n" in response) == (True, True)
     run = project.run("offline-container")
     assert run["error"].startswith("its packages could not be installed")
     assert "ran\n" not in run["response"]
