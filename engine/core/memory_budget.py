@@ -134,6 +134,8 @@ class MemoryBudget:
     def snapshot_started(self) -> None:
         """Note that a forked child shares this process's memory, which freeing does not return."""
         self._size_at_fork = self._measure("self")
+        # Every page that this process changes meanwhile is copied, and no measurement shows that.
+        self._evict(spare_bytes=self._size_at_fork)
 
     def snapshot_ended(self) -> None:
         """Note that the child has exited."""
@@ -294,22 +296,24 @@ class MemoryBudget:
         own = max(self._measure("self"), self._size_at_fork)
         return self.size * USABLE - own - sum(self.held().values())
 
-    def _evict(self) -> float:
+    def _evict(self, *, spare_bytes: int = 0) -> float:
         """Kill workers until the rest fit: idle ones, then the largest of the largest team.
 
-        Return the bytes that are still free.
+        Idle ones are also killed until `spare_bytes` are free. Return the bytes that are free.
         """
         workers = self.workers.copy()
         measured = {pid: self._measure(pid) for pid in workers}
         available = self._available() - sum(map(self._measure, self.helpers - {*workers}))
         with self._lock:
             self._sizes = sizes = {pid: measured[pid] for pid in workers if pid in self.workers}
-            while sizes and sum(sizes.values()) > available:
+            while sizes and sum(sizes.values()) + spare_bytes > available:
                 usage, busy = self._usage(), {work.pid: work for work in self._running}
                 _, _, pid = max(
                     (usage[busy[pid].team] if pid in busy else float("inf"), size, pid)
                     for pid, size in sizes.items()
                 )
+                if pid in busy and sum(sizes.values()) <= available:
+                    break  # running work fits, and is not stopped for the sake of a margin
                 if pid in busy:
                     busy[pid].is_evicted, busy[pid].pid = True, 0
                 del sizes[pid]

@@ -138,6 +138,15 @@ def test_memory_that_is_freed_during_a_snapshot_is_not_available_until_it_ends()
     assert killed == [1]
 
 
+@pytest.mark.parametrize(("node", "expected"), [(250, []), (1000, [2])])
+def test_idle_workers_make_room_for_the_pages_that_a_snapshot_copies(node, expected):
+    budget, killed = budget_of({"self": node, 1: 200, 2: 200}, a=400), []
+    budget.workers = {pid: partial(killed.append, pid) for pid in (1, 2)}
+    with budget.reserve("a", QUERY, 0) as reservation, budget.watch(reservation, 1):
+        budget.snapshot_started()
+    assert killed == expected
+
+
 def test_nothing_is_measured_under_the_lock():
     locked = []
     budget = MemoryBudget(2048 * MIB, lambda _: locked.append(budget._lock.locked()) or 0)
