@@ -132,7 +132,12 @@ async def test_a_query_alerts_only_if_it_has_rows(node, mail):
 
 @pytest.mark.slow
 async def test_a_team_gets_no_other_teams_runs_through_a_scheduled_report(node, mail):
-    to_team = await node.run({"kind": "weekly", "channel": "boss"})
+    await node.run({"kind": "failures", "channel": "boss", "format": "html"})
+    text, file = parts_of(mail)
+    content = text + file.get_payload(decode=True).decode()
+    assert ("shop" in content, "secret" in content) == (True, False)
+    mail.clear()
+    to_team = await node.run({"kind": "weekly", "channel": "boss", "namespace": ""})
     assert "no channel boss in default" in to_team.error
 
     team = await issue_key(node.client, "team", ["operator"], "shop")
