@@ -16,6 +16,7 @@ import structlog
 from msgspec import UNSET
 
 from engine.core.errors import ChronosError
+from engine.core.waiting import wait_for_next_poll
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.outbox import BATCH_MAX, Outbox
 from engine.dispatch.result_buffer import AttemptKey
@@ -113,7 +114,7 @@ class AttemptMonitor:
     async def run(self, *, runs_commands: bool) -> None:
         """Periodically compare this node's attempts with the Raft log, until cancelled."""
         while True:
-            await asyncio.sleep(POLL_S if runs_commands or self._leased else RENEW_S)
+            await wait_for_next_poll(POLL_S if runs_commands or self._leased else RENEW_S)
             now, epoch = time.monotonic(), self._leading_epoch()
             for attempt, lease in self._leases.current().items():
                 run = _running_execution(self._store, attempt)

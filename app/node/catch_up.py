@@ -13,6 +13,7 @@ from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.core.supervisor import Supervisor
+from engine.core.waiting import wait_for_next_poll
 
 log = structlog.get_logger(__name__)
 
@@ -87,7 +88,7 @@ class CatchUp:
             node.view.applied_index if node.raft.status().peers else self._journal_end
         )
         while True:
-            await asyncio.sleep(HISTORY_POLL_S)
+            await wait_for_next_poll(HISTORY_POLL_S)
             if not self.is_complete:
                 await self._wait_for_history(node.view.applied_index)
 

@@ -19,7 +19,10 @@ from engine.core.errors import ChronosError
 from engine.core.extensions import installed
 from engine.core.registry import add_installed
 from engine.core.supervisor import UnexpectedExitError, spawn
+from engine.core.waiting import wait_for_next_poll
 from engine.guard.namespace_set import NamespaceSet
+
+Condition = Callable[[NodeContext], bool]
 
 CONDITION_POLL_S: Final = 0.5
 _LAZY_REGISTRIES: Final = {
@@ -90,6 +93,7 @@ class FeatureHost:
                 with feature.isolate("lifespan"):
                     self._lifespans.append((feature, feature.resolve(feature.lifespan)))
         self._entered = ExitStack()
+        self._awaited: dict[asyncio.Future[None], Condition] = {}
         self._poll: asyncio.Task[None] | None = None
 
     def start_leader_services(self) -> list[asyncio.Task[None]]:
@@ -132,18 +136,33 @@ class FeatureHost:
             if service.on == on
         ]
 
-    async def _next_poll(self) -> None:
-        """Wait for a timer that all unused services share, so that none adds a wake-up."""
+    async def _wait_until(self, condition: Condition) -> None:
+        """Wait for a service's condition. One task polls for all unused services."""
+        if condition(self._node):
+            return
+        is_met = asyncio.get_running_loop().create_future()
+        self._awaited[is_met] = condition
         if self._poll is None or self._poll.done():
-            self._poll = asyncio.create_task(asyncio.sleep(CONDITION_POLL_S))
-        await asyncio.shield(self._poll)
+            self._poll = asyncio.create_task(self._poll_conditions())
+        await is_met
+
+    async def _poll_conditions(self) -> None:
+        # This polls because Raft's thread changes the state.
+        while self._awaited:
+            await wait_for_next_poll(CONDITION_POLL_S)
+            for is_met, condition in [*self._awaited.items()]:
+                try:
+                    if not is_met.cancelled() and condition(self._node):
+                        is_met.set_result(None)
+                except (Exception, SystemExit) as error:  # it fails only its own service
+                    is_met.set_exception(error)
+                if is_met.done():
+                    del self._awaited[is_met]
 
     async def _run(self, feature: Feature, service: Service) -> None:
         try:
             if service.when is not None:
-                # This polls because Raft's thread changes the state.
-                while not service.when(self._node):
-                    await self._next_poll()
+                await self._wait_until(service.when)
                 # The scheduler runs in this event loop, so the import must not.
                 await asyncio.to_thread(feature.resolve, service.ref)
             await self._node.get(feature.resolve(service.ref)).run()

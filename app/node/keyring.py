@@ -10,7 +10,6 @@ values, but encrypt, sign and authenticate nothing.
 
 from __future__ import annotations
 
-import asyncio
 import hashlib
 import hmac
 import json
@@ -31,6 +30,7 @@ from engine.core.alarms import Alarm, AlarmCode
 from engine.core.errors import ChronosError, CorruptData, NotReady
 from engine.core.files import write_atomically
 from engine.core.lazy_imports import httpx
+from engine.core.waiting import wait_for_next_poll
 
 log = structlog.get_logger(__name__)
 
@@ -244,7 +244,7 @@ class Keyring:
         """
         while True:
             await self.find_missing(stored(), presented())
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
 
     async def find_missing(self, stored: Sequence[str], presented: Sequence[str] = ()) -> None:
         """Fetch the keys missing to decrypt these values; count stored values still without one."""

@@ -9,6 +9,7 @@ import structlog
 
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
+from engine.core.waiting import wait_for_next_poll
 from engine.raft.store import Store
 from engine.state.messages.cluster import Barrier, RegisterNode, ReportNodeStart
 
@@ -36,7 +37,7 @@ async def keep_registered(
     while True:
         now = await asyncio.to_thread(node)
         if now == registered:
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
             continue
         command = Barrier() if is_name_taken() else now
         try:
@@ -52,7 +53,7 @@ async def keep_registered(
             if command is now:
                 registered = now
             else:
-                await asyncio.sleep(POLL_INTERVAL_S)
+                await wait_for_next_poll(POLL_INTERVAL_S)
 
 
 async def report_start(

@@ -16,6 +16,7 @@ from app.writes.refused import Refused
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.lazy_imports import httpx
 from engine.core.supervisor import Supervisor, TaskStatus
+from engine.core.waiting import wait_for_next_poll
 from engine.state.messages.cluster import NodeRegistered
 
 PATH: Final = "/internal/tasks?full=true"
@@ -104,7 +105,7 @@ class TaskMonitor(Collector):
     async def run(self, on_polled: Callable[[], None]) -> None:
         """Poll the peers for their reports, until cancelled."""
         while True:
-            await asyncio.sleep(POLL_S)
+            await wait_for_next_poll(POLL_S)
             peers = self._urls()
             reports = await asyncio.gather(*(self._poll(*peer) for peer in peers.items()))
             self.reports = {

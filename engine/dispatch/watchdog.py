@@ -8,7 +8,6 @@ concurrency policy is `forbid`.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 
 import structlog
@@ -16,6 +15,7 @@ import structlog
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
+from engine.core.waiting import wait_for_next_poll
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.result_buffer import AttemptKey
 from engine.dispatch.worker import Worker
@@ -61,7 +61,7 @@ class Watchdog:
         self._suspects.clear()
         self._unchecked.clear()
         while True:
-            await asyncio.sleep(CHECK_INTERVAL_S)
+            await wait_for_next_poll(CHECK_INTERVAL_S)
             await self.check_attempts(epoch)
 
     async def check_attempts(self, epoch: int) -> None:

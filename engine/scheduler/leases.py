@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
@@ -13,6 +12,7 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
+from engine.core.waiting import wait_for_next_poll
 from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Status
 from engine.model.targets.heartbeat import heartbeat_of
 from engine.raft.batches import propose_batch
@@ -122,7 +122,7 @@ class LeaseMonitor:
         self._since_us = self._clock.monotonic_us()
         try:
             while True:
-                await asyncio.sleep(LEASE_CHECK_INTERVAL_S)
+                await wait_for_next_poll(LEASE_CHECK_INTERVAL_S)
                 if self._level() < EndLeases.LEVEL:
                     continue
                 try:

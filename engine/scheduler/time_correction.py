@@ -23,6 +23,7 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId, execution_id
 from engine.core.ranges import merge_spans
 from engine.core.version import BUILT_US
+from engine.core.waiting import wait_for_next_poll
 from engine.history.queries.ran_ahead import FutureFireTimes
 from engine.history.storage.amend import LEAP_US
 from engine.model.jobs.job import Job
@@ -93,7 +94,7 @@ class LogTimeCorrector:
                 await self.correct_time(epoch)
             except ChronosError as error:
                 log.warning("log time could not be corrected; retrying", error=str(error))
-            await asyncio.sleep(TIME_CHECK_INTERVAL_S)
+            await wait_for_next_poll(TIME_CHECK_INTERVAL_S)
 
     async def correct_time(self, epoch: int) -> None:
         """Finish rescheduling jobs after a time correction, or else correct a wrong log time."""

@@ -20,7 +20,7 @@ def fail_task(task):
     while asyncio.iscoroutine(inner := coroutine.cr_await) and hasattr(inner, "cr_await"):
         coroutine = inner
     waiter = task._fut_waiter
-    is_idle = coroutine.__qualname__ in {"sleep", "Event.wait", "_wait", "FeatureHost._next_poll"}
+    is_idle = coroutine.__qualname__ in {"sleep", "Event.wait", "_wait", "FeatureHost._wait_until"}
     if not is_idle or waiter is None or waiter.done():
         return False
     waiter.set_exception(InjectedError())

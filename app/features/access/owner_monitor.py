@@ -13,6 +13,7 @@ from app.auth.owners import Owners
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
+from engine.core.waiting import wait_for_next_poll
 from engine.guard.caller import responsible_user
 from engine.guard.delegation import is_job_takeover, is_resource_takeover
 from engine.model.ownership import Ownership
@@ -55,7 +56,7 @@ class OwnerMonitor:
         """Review the permissions of owners after changes and periodically, until cancelled."""
         reviewed, due_us = None, 0
         while True:
-            await asyncio.sleep(POLL_S)
+            await wait_for_next_poll(POLL_S)
             edition = self._view.resource_changes, self._view.job_changes
             began_us = self._clock.monotonic_us()
             if (edition == reviewed and began_us < due_us) or not self._view.rules().records_owners:

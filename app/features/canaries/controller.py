@@ -12,6 +12,7 @@ from engine.core.clock import Clock
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import JobId
+from engine.core.waiting import wait_for_next_poll
 from engine.history.readable import Readable
 from engine.model.jobs.canary import Canary
 from engine.raft.store import Store
@@ -39,7 +40,7 @@ class CanaryController:
     async def run(self) -> None:
         """Evaluate all canaries periodically, until cancelled."""
         while True:
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
             try:
                 await self.evaluate_canaries()
             except ChronosError as error:

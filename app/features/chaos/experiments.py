@@ -25,6 +25,7 @@ from engine.core.containment import contained
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
+from engine.core.waiting import wait_for_next_poll
 from engine.dispatch.fault_injection import Fault
 from engine.history.readable import Readable
 from engine.model.faults import FAULTS, LEADER, RESTART
@@ -138,7 +139,7 @@ class ExperimentRunner:
                 await self.advance_trials()
             except ChronosError as error:
                 log.warning("experiments could not be advanced", error=str(error))
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
 
     async def advance_trials(self) -> None:
         """Start due chaos experiments, advance running ones, and renew their injected faults."""

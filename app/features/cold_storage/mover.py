@@ -21,6 +21,7 @@ from engine.core.containment import describe_error, report_item_failure, report_
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import Instant
+from engine.core.waiting import wait_for_next_poll
 from engine.dispatch.egress import Egress
 from engine.history.retention.cold_cache import DAYS
 from engine.history.retention.policy import ClockStability
@@ -104,7 +105,7 @@ class ColdStorageManager:
                 ):
                     last_config, looked_us = config, now
                     await self.move_due_history()
-                await asyncio.sleep(POLL_INTERVAL_S)
+                await wait_for_next_poll(POLL_INTERVAL_S)
         finally:
             self._ended.set()
 

@@ -21,6 +21,7 @@ from app.features.files.references import (
 from app.node.context import NodeContext
 from engine.core.clock import HOUR_US, MINUTE_US
 from engine.core.errors import ChronosError
+from engine.core.waiting import wait_for_next_poll
 from engine.files.store import Area, ContentId
 from engine.history.readable import fetch_all
 
@@ -56,8 +57,10 @@ class Maintenance:
                 log.info("maintenance of files postponed", reason=str(error))
                 pause_us = MINUTE_US
             due_us = clock.monotonic_us() + pause_us
-            while clock.monotonic_us() < due_us and history.removed == removed:  # noqa: ASYNC110  # the history has no event for it
-                await asyncio.sleep(POLL_S)
+            while (
+                clock.monotonic_us() < due_us and history.removed == removed
+            ):  # the history has no event for it
+                await wait_for_next_poll(POLL_S)
 
     async def maintain(self) -> None:
         """Do one round, or raise `ChronosError` if it needs a node that does not respond."""

@@ -19,6 +19,7 @@ from app.node.worker_tasks import TrainingRequest
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import JobId
+from engine.core.waiting import wait_for_next_poll
 from engine.model.model_card import ModelCard, ModelKind
 from engine.raft.store import Store
 from engine.state.messages import Committed
@@ -76,7 +77,7 @@ class Trainer:
         failures = 0
         rest_us = self._clock.monotonic_us() + int(FIRST_AFTER_S * 1e6)
         while True:
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
             requested = sorted(self._store.view.trainings())
             is_rested = self._clock.monotonic_us() >= rest_us
             if not requested and not (is_rested and self.is_due()):

@@ -9,6 +9,7 @@ import structlog
 
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
+from engine.core.waiting import wait_for_next_poll
 from engine.raft.store import Store
 from engine.state.messages.jobs import DeleteJob
 
@@ -30,7 +31,7 @@ class FinishedJobCleaner:
     async def run(self) -> None:
         """Delete finished jobs periodically, until cancelled."""
         while True:
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
             try:
                 await self.delete_finished()
             except ChronosError as error:

@@ -21,6 +21,7 @@ from engine.core.errors import NotReady
 from engine.core.ids import Instant
 from engine.core.lazy_imports import httpx
 from engine.core.supervisor import spawn
+from engine.core.waiting import wait_for_next_poll
 from engine.logs.store import FINISHED, LogFile, LogId, Piece, Position
 from engine.logs.uploader import LogUploader
 
@@ -73,7 +74,7 @@ class LogCopier:
                         tasks[name] = spawn("log-uploads", uploader.run, item=name)
                     for log in await asyncio.to_thread(self._recent_logs):
                         self._offer(log)
-                await asyncio.sleep(MEMBERS_POLL_S)
+                await wait_for_next_poll(MEMBERS_POLL_S)
         finally:
             self._uploaders = {}
             for task in tasks.values():

@@ -18,6 +18,7 @@ from app.node.disk_space import is_open_log
 from engine.core.clock import HOUR_US, MINUTE_US
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
+from engine.core.waiting import wait_for_next_poll
 from engine.logs.rewriting import redact_stored_log
 from engine.logs.store import NO_LIMIT, LogFile, LogId
 from engine.model.erasure import name_replacer
@@ -58,7 +59,7 @@ class LogMaintenance:
                 continue
             due_us = began_us + HOUR_US if is_complete else clock.monotonic_us() + PEER_RETRY_US
             while clock.monotonic_us() < due_us:
-                await asyncio.sleep(POLL_S)
+                await wait_for_next_poll(POLL_S)
                 if self._changes() != seen:
                     break
 

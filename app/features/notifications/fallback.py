@@ -21,6 +21,7 @@ from app.features.notifications.rules import rules_of
 from engine.core.alarms import Alarm
 from engine.core.clock import Clock
 from engine.core.ids import Instant
+from engine.core.waiting import wait_for_next_poll
 from engine.model.incident import Incident
 from engine.state.view import View
 
@@ -48,7 +49,7 @@ class FallbackNotifier:
     async def run(self) -> None:
         """Check this node's alarms periodically, until cancelled."""
         while True:
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
             await self.check()
 
     async def check(self) -> None:

@@ -20,6 +20,7 @@ from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_request_id
+from engine.core.waiting import wait_for_next_poll
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Document
 from engine.model.kinds.discussion import COMMENTS, DISCUSSION
@@ -63,7 +64,7 @@ class MentionNotifier:
         """Deliver pending mentions periodically, until cancelled."""
         seen_changes, again_us = -1, 0
         while True:
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
             view, now = self._store.view, self._clock.now_us()
             if view.resource_changes == seen_changes and now < again_us:
                 continue

@@ -26,6 +26,7 @@ from engine.core.clock import Clock
 from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError, OutcomeUnknown
 from engine.core.ids import Instant, JobId
+from engine.core.waiting import wait_for_next_poll
 from engine.history.queries.recent_failures import PastFailure
 from engine.history.readable import Readable
 from engine.model.incident import Incident, Message
@@ -121,7 +122,7 @@ class Notifier:
         threads = DeliveryThreads()
         try:
             while True:
-                await asyncio.sleep(POLL_INTERVAL_S)
+                await wait_for_next_poll(POLL_INTERVAL_S)
                 threads.release_idle()
                 try:
                     await self._round(threads)

@@ -19,6 +19,7 @@ from app.node.worker_process import WorkerFailed, WorkerProcess
 from engine.core.containment import contained
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.lazy_imports import httpx
+from engine.core.waiting import wait_for_next_poll
 from engine.model.kinds import ValidatedResource
 from engine.model.resource import PLUGIN
 
@@ -84,7 +85,7 @@ class ModuleDistributor:
                     if not self._files.has(digest):
                         with contained("plugin module", digest):
                             await self._fetch(digest)
-                if not self._unavailable_reason:
+                if not self._unavailable_reason and self._files.folder.exists():
                     waiting = await asyncio.to_thread(self._files.uncompiled_digests)
                     await self._compile(
                         [candidate for candidate in waiting if candidate not in self._refused]
@@ -95,7 +96,7 @@ class ModuleDistributor:
                     tidied_s = PRUNE_INTERVAL_S
             except OSError as error:
                 log.warning("plugin module not ready", error=str(error))
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
             tidied_s -= POLL_INTERVAL_S
 
     def read(self, digest: str) -> bytes | None:

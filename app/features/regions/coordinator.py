@@ -20,6 +20,7 @@ from app.writes.refused import Refused
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError, NotReady
 from engine.core.supervisor import spawn
+from engine.core.waiting import wait_for_next_poll
 from engine.federation.members import Member, Membership
 from engine.federation.peer import Beat, Peer
 from engine.federation.register import Ballot, Register
@@ -97,13 +98,13 @@ class Regions:
                 name = view.locator.region
                 if not name:
                     await self._clear_handoffs()
-                    await asyncio.sleep(POLL_INTERVAL_S)
+                    await wait_for_next_poll(POLL_INTERVAL_S)
                     continue
                 task = spawn("region-peer", partial(self._run_peer, name), is_urgent=True)
                 try:
                     while view.locator.region == name:
                         await self._clear_handoffs()
-                        await asyncio.sleep(POLL_INTERVAL_S)
+                        await wait_for_next_poll(POLL_INTERVAL_S)
                 finally:
                     task.cancel()
                     await asyncio.gather(task, return_exceptions=True)

@@ -18,6 +18,7 @@ from engine.core.clock import Clock
 from engine.core.containment import contained, describe_error
 from engine.core.errors import ChronosError
 from engine.core.supervisor import spawn
+from engine.core.waiting import wait_for_next_poll
 from engine.history.queries.journal import (
     LogPosition,
     named_events_after,
@@ -121,7 +122,7 @@ class SubscriptionManager:
                     await self._record_progress()
                 except ChronosError as error:
                     log.warning("subscription progress not recorded; retrying", error=str(error))
-                await asyncio.sleep(POLL_INTERVAL_S)
+                await wait_for_next_poll(POLL_INTERVAL_S)
         finally:
             self._end([*self._active])
             await self._sender.close()

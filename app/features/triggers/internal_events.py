@@ -25,6 +25,7 @@ from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.core.supervisor import spawn
+from engine.core.waiting import wait_for_next_poll
 from engine.history.queries.journal import (
     JournalEvent,
     LogPosition,
@@ -86,7 +87,7 @@ class InternalEventReader:
         catching_up: dict[str, asyncio.Task[None]] = {}
         try:
             for poll in count():
-                await asyncio.sleep(POLL_INTERVAL_S)
+                await wait_for_next_poll(POLL_INTERVAL_S)
                 with _retried_later():
                     while await self.forward_events():
                         pass

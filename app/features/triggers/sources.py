@@ -14,6 +14,7 @@ from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
 from engine.core.supervisor import spawn
+from engine.core.waiting import wait_for_next_poll
 from engine.history.queries.events import latest_events
 from engine.history.readable import Readable
 from engine.model.kinds.trigger import TriggerSpec
@@ -48,7 +49,7 @@ class SourceManager:
         try:
             while True:
                 await self._reconcile()
-                await asyncio.sleep(POLL_INTERVAL_S)
+                await wait_for_next_poll(POLL_INTERVAL_S)
         finally:
             listening.cancel()
             await self._readers.end()

@@ -6,7 +6,6 @@ target accepts it, and is given up when its deadline passes.
 
 from __future__ import annotations
 
-import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -18,6 +17,7 @@ from engine.core.clock import SECOND_US
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId
+from engine.core.waiting import wait_for_next_poll
 from engine.dispatch.guards.guard import ALL, DeferredAttempt, Guards, TargetStatus
 from engine.dispatch.guards.limits import TargetLimitTable
 from engine.dispatch.guards.waiting_runs import WaitingRuns
@@ -104,7 +104,7 @@ class TargetCoordinator:
                     log.warning(
                         "failed to record the state of targets, will retry", error=str(error)
                     )
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await wait_for_next_poll(POLL_INTERVAL_S)
 
     async def synchronize(self, epoch: int) -> None:
         """Run one round of synchronizing circuit breakers with the log, as leader of `epoch`."""
