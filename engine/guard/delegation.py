@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import Any, Final
 
-from engine.guard.need import Need, StateLookup, target_needs
+from engine.guard.need import READ_UPSTREAM, Need, StateLookup, target_needs
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.job_references import job_started_by
 from engine.model.kinds import KINDS, Kind
@@ -25,7 +25,7 @@ OWNED_KINDS: Final = frozenset(
 """The resource kinds that can have an owner. Backups, regions and so on belong to the cluster."""
 _ACTIONS: Final = attrgetter(
     *("namespace", "webhook", "report", "target", "steps", "secrets", "semaphores", "depends_on"),
-    *("inputs", "schedule_inputs"),
+    *("inputs", "schedule_inputs", "code"),
 )
 _HARMLESS_FIELDS: Final = ("enabled", "description")
 
@@ -49,17 +49,22 @@ def step_output_needs(workflow: Job, known: StateLookup) -> Iterator[Need]:
     return _value_needs(workflow.spec, known, {workflow.id})
 
 
-def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
+def is_job_takeover(
+    spec: JobSpec, before: JobSpec | None = None, *, counts_upstream: bool = True
+) -> bool:
     """Return whether the caller who saves a job becomes its owner.
 
     Only edits to what the job does with its owner's permissions change the owner. An administrator
     who changes the schedule therefore does not unknowingly lend their own permissions to the job.
+
+    `counts_upstream` is false for the log entries of releases in which a new use of an existing
+    dependency's results needed no permission.
     """
     if before is not None and _ACTIONS(before) == _ACTIONS(spec):
         return False
-    return any(_cross_namespace_needs(spec, target_needs(spec, before))) or any(
-        _jobs_given_inputs(spec)
-    )
+    needs = _cross_namespace_needs(spec, target_needs(spec, before))
+    crosses_namespaces = any(counts_upstream or need.action != READ_UPSTREAM for need in needs)
+    return crosses_namespaces or any(_jobs_given_inputs(spec))
 
 
 def action_needs(kind: Kind, namespace: str, body: Mapping[str, Any]) -> Iterator[Need]:

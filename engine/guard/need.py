@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import NamedTuple, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from engine.guard.command_edits import changed_command_field, rule_with_changed_tag, runs_commands
 from engine.model.calendar import Calendar
@@ -20,6 +20,8 @@ from engine.model.runs.redrive import Redrive
 from engine.model.runs.repair import Repair
 from engine.model.saved_query import SavedQuery
 from engine.model.workflows.workflow import jobs_run_by
+
+READ_UPSTREAM: Final = "change a job that receives the results of another namespace's job"
 
 
 class Need(NamedTuple):
@@ -158,6 +160,20 @@ def target_needs(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]
             action = f"change the {field} of a job that runs commands"
             yield Need("command:run", spec.namespace, action=action)
     yield from _resource_needs(spec, before)
+    if before is not None and _uses_upstream_results_anew(spec, before):
+        for namespace in sorted({name.partition("/")[0] for name in spec.depends_on}):
+            if namespace != spec.namespace:
+                yield Need("execution:read", namespace, action=READ_UPSTREAM)
+
+
+def _uses_upstream_results_anew(spec: JobSpec, before: JobSpec) -> bool:
+    """Return whether an edit changes what happens to the outputs and files of upstream jobs."""
+    is_unchanged = before.has_same_request(spec) and (
+        (before.steps, before.inputs) == (spec.steps, spec.inputs)
+    )
+    if is_unchanged or not spec.depends_on:
+        return False
+    return spec.reads_upstream or spec.reads_upstream_files
 
 
 def tag_needs(spec: JobSpec, before: JobSpec, known: StateLookup) -> Iterator[Need]:

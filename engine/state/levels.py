@@ -153,6 +153,7 @@ class Rules:
         self.splits_cold_logs: Final = level >= 7
         self.stores_files: Final = level >= 7
         self.stores_template_secrets: Final = level >= 7
+        self.upstream_results_change_owners: Final = level >= 7
         self.watches_crontabs: Final = level >= 7
         self.watches_stale_metrics: Final = level >= 7
         self.deletes_anomalies_of_imports: Final = level >= 7

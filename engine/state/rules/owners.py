@@ -26,7 +26,10 @@ from engine.state.state import State
 
 def own_job(state: State, job: Job, before: Job | None, context: Context) -> Iterator[Event]:
     """Make the caller the owner of a job that they saved, if the change calls for it."""
-    if context.rules.records_owners and is_job_takeover(job.spec, before.spec if before else None):
+    rules, earlier = context.rules, before.spec if before else None
+    if rules.records_owners and is_job_takeover(
+        job.spec, earlier, counts_upstream=rules.upstream_results_change_owners
+    ):
         yield _takeover_event(state, job.id, context.actor)
     yield from _forget_lost_targets(state, job)
 

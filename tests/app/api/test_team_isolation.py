@@ -484,6 +484,18 @@ async def test_an_edit_cannot_take_days_from_a_follower_of_another_team(teams):
     await teams.ok("ab", "jobs/a/extract", {"schedule": "@weekly"}, "PATCH")
 
 
+async def test_waiting_for_another_team_gives_an_editor_none_of_its_results(teams):
+    follower = {"name": "report", "namespace": "b", "url": CHANNEL, "dependencies": ["a/backup"]}
+    await teams.ok("ab", "jobs", follower)
+    await teams.ok("b", "jobs/b/report", {"webhook": {"url": f"{CHANNEL}/other"}}, "PATCH")
+
+    reading = {"webhook": {"url": CHANNEL + '?n=${{ run.upstream["a/backup"].outputs.n }}'}}
+    refused = await teams.call("b", "jobs/b/report", reading, "PATCH")
+    assert "execution:read in the namespace a" in refused.text
+    await teams.ok("root", "jobs/b/report", reading, "PATCH")
+    await teams.ok("b", "jobs/b/report", {"description": "Sends the total."}, "PATCH")
+
+
 async def test_a_blocked_rename_does_not_blame_a_dependent_that_would_follow_it(teams):
     for team in "ab":
         dependent = JOB | {"name": "report", "namespace": team, "dependencies": ["a/backup"]}
