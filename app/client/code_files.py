@@ -25,6 +25,10 @@ _NEVER_PACKED: Final = frozenset(
 )
 _ENVIRONMENT_MARKERS: Final = ("pyvenv.cfg", "conda-meta")
 _ENV_FILE: Final = re.compile(r"\.envrc|.*\.env|\.env\.(?!example$|sample$|template$).*")
+_CREDENTIALS_FILE: Final = re.compile(
+    r"(?:.*/)?(?:\.netrc|\.pgpass|\.my\.cnf|\.pypirc|\.npmrc|\.git-credentials|\.databrickscfg"
+    r"|\.aws/credentials|\.docker/config\.json|\.kube/config|\.(?:streamlit|dlt)/secrets\.toml)"
+)
 _PRIVATE_KEY: Final = re.compile(
     rb"-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\s|\\[rn])+(?:Proc-Type|[A-Za-z0-9+/]{40})"
     rb"|PuTTY-User-Key-File-\d:"
@@ -172,7 +176,7 @@ def _link_problem(link: Path, root: Path) -> str:
 
 def _is_code(file: SourceFile, left_out: dict[str, str]) -> bool:
     """Return whether a file is packed, judging by what it holds."""
-    if _ENV_FILE.fullmatch(file.path.name):
+    if _ENV_FILE.fullmatch(file.path.name) or _CREDENTIALS_FILE.fullmatch(file.name):
         left_out[file.name] = "it may hold secrets; pass them in env, as ${secret:NAME}"
         return False
     if file.size > SEARCHED_BYTES_MAX:

@@ -53,7 +53,9 @@ def forbidden(
     hint = f"{granters} can grant it" if granters else "anyone with admin:users can grant it"
     if need.delegated_to in access_of(caller).namespaces_with("job:read").names:
         hint += f", or the role namespace:admin in {need.delegated_to}"
-    message = f"{caller} may not {action}: it needs {need.permission}{scope}"
+    message = f"{caller} may not {action}: it needs {need.permission}"
+    if need.namespace or not anywhere:  # "needs ... in any namespace" would read as "in all"
+        message += scope
     problem = Problem("permission", reason, hint)
     return _with_missing_permission(need, Refused("FORBIDDEN", message, (problem,)))
 

@@ -8,10 +8,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from app.features.logs.file_texts import texts_of_file
 from app.features.logs.recorded_runs import held_runs_among
 from app.node.context import NodeContext
 from engine.core.ids import ExecutionId
-from engine.files.store import CHUNK_BYTES, Area, ContentId
+from engine.files.store import Area, ContentId
 from engine.history.readable import fetch_all
 from engine.logs.store import LogId
 from engine.model.runs.redaction import Replacer
@@ -40,10 +41,10 @@ def files_by_run(
 
 
 def contains(path: Path, replacer: Replacer) -> bool:
-    """Return whether a file exists and has the text. Compressed formats hide it."""
+    """Return whether a file exists and has the text, plainly or in a compressed format."""
     tail = ""
-    with suppress(FileNotFoundError), path.open(encoding="utf-8", errors="replace") as file:
-        while chunk := file.read(CHUNK_BYTES):
+    with suppress(FileNotFoundError):
+        for chunk in texts_of_file(path):
             if replacer.find(tail + chunk):
                 return True
             tail = chunk[-OVERLAP_CHARS:]

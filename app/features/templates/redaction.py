@@ -11,8 +11,9 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.targets import is_login
 from engine.model.templates.template import Template, VariableType
-from engine.model.validation.texts import convert_texts
+from engine.model.validation.texts import convert_texts, texts_in
 
 REDACT_LENGTH_MIN: Final = 6
 
@@ -64,7 +65,8 @@ def parse_template_job(
             from the messages.
     """
     try:
-        return parse_job(document, stored, defaults)
+        spec, is_enabled = parse_job(document, stored, defaults)
+        _reject_secrets_in_commands(spec, secrets, stored)
     except InvalidDocument as error:
         raise InvalidDocument(
             Problem(
@@ -74,3 +76,36 @@ def parse_template_job(
             )
             for problem in error.problems
         ) from None
+    return spec, is_enabled
+
+
+def _reject_secrets_in_commands(spec: JobSpec, secrets: Sequence[str], stored: Job | None) -> None:
+    """Refuse the value of a secret variable in a command, where every viewer could read it.
+
+    A job that already has the value in its command can still be upgraded.
+    """
+    texts, stored_texts = _command_texts(spec), _command_texts(stored.spec) if stored else []
+    for secret in secrets:
+        is_reference = "${secret:" in secret
+        if (
+            not is_reference
+            and _appears_in(secret, texts)
+            and not _appears_in(secret, stored_texts)
+        ):
+            reason = "a secret variable's value would be in plain text, for every viewer to read"
+            hint = "store it with chronosctl config secret set NAME, and give ${secret:NAME}"
+            raise InvalidDocument([Problem("command", reason, hint)])
+
+
+def _command_texts(spec: JobSpec) -> list[str]:
+    """Return the scripts and environment variables of a job and its steps."""
+    options = [part.target.options for part in spec.parts if part.target and is_login(part.target)]
+    return [
+        text for option in options for _, text in texts_in([option.get("run"), option.get("env")])
+    ]
+
+
+def _appears_in(secret: str, texts: Sequence[str]) -> bool:
+    if len(secret) < REDACT_LENGTH_MIN:  # it may be part of any word
+        return secret in texts
+    return any(secret in text for text in texts)

@@ -163,7 +163,7 @@ async def test_a_team_keeps_its_incident_when_its_jobs_are_deleted_or_moved(tmp_
         assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
         for key, roles, team, message in (
             ("reader", ["viewer"], "red", "incident:update in the namespace red"),
-            ("stranger", ["viewer"], "blue", "incident:update in any namespace"),
+            ("stranger", ["viewer"], "blue", "needs incident:update"),
             ("neighbor", ["operator"], "blue", "there is no such incident"),
         ):
             headers = await issue_key(client, key, roles, team)

@@ -7,6 +7,7 @@ from typing import Any
 
 import httpx
 import pytest
+import yaml
 
 from tests.kit.api_node import ApiNode
 from tests.kit.features.templates import HOOK, NEWER, custom_template, data, publish
@@ -216,6 +217,25 @@ async def test_an_unrecoverable_value_is_requested_again(client: httpx.AsyncClie
     assert set(await refused(await upgrade(client, job), 400)) == {"values.token"}
     plan = await data(await upgrade(client, job, dry_run=True, values={"token": "again-secret"}))
     assert {change["field"]: change["kind"] for change in plan["changes"]}["webhook.url"] == "kept"
+
+
+async def test_a_secret_variable_reaches_a_command_only_as_a_reference(
+    client: httpx.AsyncClient,
+) -> None:
+    command = {
+        "run": "./digest",
+        "env": {"LICENSE": "{{ token }}", "TEAM": "{{ team }}", "MOST": "{{ limit }}"},
+    }
+    template = yaml.safe_load(custom_template()) | {
+        "job": {"schedule": "@daily", "command": command}
+    }
+    await data(await publish(client, yaml.safe_dump(template)), 201)
+    path, values = "/api/v1/templates/reporting/sales-digest/preview", {"team": "emea"}
+
+    literal = await client.post(path, json={"values": values | {"token": "s3cret-token"}})
+    assert "plain text" in (await refused(literal, 400))["job.command"]
+    assert "s3cret-token" not in literal.text
+    await data(await client.post(path, json={"values": values | {"token": "${secret:license}"}}))
 
 
 async def test_a_new_required_variable_is_requested(client: httpx.AsyncClient) -> None:
