@@ -27,9 +27,10 @@ class _Argument(NamedTuple):
 def check_program_options(command: Any, words: Sequence[str]) -> None:
     """Refuse or warn if a command would take options that may be meant for its program.
 
-    The command's first plain word is a name, and its second is the program. Options in the middle
-    of the program's arguments are refused. Options after the last of them remain the command's,
-    with a warning, unless the program is a shell line in quotes.
+    The command's first plain word is a name, and its second is the program. The command's own
+    options after that remain its own, because released scripts rely on it. They get a warning,
+    unless the program is a shell line in quotes. Other options and a second schedule are
+    refused.
     """
     arguments = [*_arguments(command, words)]
     plain = [index for index, argument in enumerate(arguments) if argument.is_plain]
@@ -48,10 +49,8 @@ def check_program_options(command: Any, words: Sequence[str]) -> None:
         return
     remedy = f"put -- before {program.words[0]}, and the options of chronosctl before that"
     for argument in doubtful:
-        is_in_middle = any(later.is_plain for later in rest[rest.index(argument) :])
-        is_repeated = options.count(argument.option) > 1 and not argument.option.multiple
-        text = shlex.join(argument.words)
-        if argument.option is None or is_in_middle or is_repeated:
+        if argument.option is None or argument.option.required:
+            text = shlex.join(argument.words)
             refuse(f"{text} may be meant for the program; {remedy}", WRONG_USAGE)
     if doubtful:
         text = shlex.join(word for argument in doubtful for word in argument.words)

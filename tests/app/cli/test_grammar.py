@@ -207,8 +207,8 @@ def test_a_table_fits_a_terminal_and_is_whole_in_a_pipe(monkeypatch, width):
         ("a -s @daily /srv/backup.sh --timeout 1h", "warns"),
         ("a -s @daily pg_dump shop --host=db1", "warns"),
         ("a -s @daily npm run build -- --fast", "warns"),
-        ("a -s @daily mysqldump --user root shop", "refuses"),
-        ("a -s @daily tail -n100 /var/log/syslog", "refuses"),
+        ("a -s @daily mysqldump --user root shop", "warns"),
+        ("a -s @daily tail -n100 /var/log/syslog", "warns"),
         ("a -s @daily curl -s http://a/", "refuses"),
         ("a -s @daily df -h", "refuses"),
     ],
@@ -224,7 +224,7 @@ def test_the_options_of_a_program_are_never_taken_silently(capsys, line, outcome
 
 
 def test_a_job_is_paused_and_resumed_by_name(run):
-    assert run("job", "add", "a", "-s", "@daily", "tail", "-n", "100", "log").exit_code == 2
+    assert run("job", "add", "a", "-s", "@daily", "df", "-h").exit_code == 2
     run("job", "add", "a", "-s", "@daily", "--", "tail", "-n", "100", "log")
     assert "tail -n 100 log" in run("job", "list").stdout
     run("job", "pause", "a", "--for", "2h", "--note", "new disk")
