@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 import typer
 
 from app.cli.output import Output, rows, show
-from app.cli.session import confirm
+from app.cli.session import confirm, print_pending_warnings
 from app.cli.times import local_time, with_local_times
 from engine.core.english import abridged_list, counted
 
@@ -42,6 +42,7 @@ def run_repair(
         show(data, output, _plan_lines(data, request))
     else:
         typer.echo("\n".join(_plan_lines(data, request)), err=output is not Output.TABLE)
+        print_pending_warnings()
         if asks:
             confirm(_question(request), yes=False)
             request["plan"] = data["plan"]

@@ -12,7 +12,7 @@ import typer
 
 from app.cli.logins import default_url, last_login_url, token_of
 from app.client.errors import ApiError, Unreachable, manual_topic
-from app.client.policy_warnings import collect_warnings, format_warning
+from app.client.policy_warnings import collect_warnings, format_warning, take_new_warnings
 from app.config.environment import DEFAULT_NODE_URL, client_environment, has_node_url
 from app.formats.text import NotUnicode
 from engine.core.errors import InvalidDocument, Problem
@@ -104,17 +104,20 @@ def connected(
     try:
         with (
             closing(ApiClient(url, api_key, timeout_s=timeout_s, confirmed=confirmed)) as client,
-            collect_warnings() as violations,
+            collect_warnings(),
         ):
             notices: set[str] = set()
             client.http.event_hooks["response"].append(
                 lambda response: notices.update(response.headers.get_list("X-Chronos-Notice"))
             )
-            yield client
-        for notice in notices:
-            print_notice(notice)
-        for violation in violations:
-            print_warning(format_warning(violation))
+            try:
+                yield client
+            except typer.Exit:  # the command has done part of its work, or reports a failed run
+                print_pending_warnings()
+                raise
+            for notice in notices:
+                print_notice(notice)
+            print_pending_warnings()
     except ApiError as error:
         is_unknown = error.code == "UNAUTHENTICATED" and not api_key
         message = f"you are not logged in at {url}" if is_unknown else error.message
@@ -137,6 +140,12 @@ def connected(
         # The URL or the document is so malformed that no request can be built.
         print_notice(f"cannot send a request to {url}: {error}")
         raise typer.Exit(WRONG_USAGE) from None
+
+
+def print_pending_warnings() -> None:
+    """Print the node's warnings that are not shown yet, as a command must before a question."""
+    for warning in take_new_warnings():
+        print_warning(format_warning(warning))
 
 
 def for_each(names: Iterable[T], action: Callable[[T], str]) -> None:

@@ -9,6 +9,7 @@ from contextvars import ContextVar
 from typing import Any, Final
 
 _COLLECTED: Final[ContextVar[list[dict[str, Any]] | None]] = ContextVar("warnings", default=None)
+_TAKEN: Final[ContextVar[int]] = ContextVar("taken warnings", default=0)
 
 
 @contextmanager
@@ -18,11 +19,19 @@ def collect_warnings() -> Iterator[list[dict[str, Any]]]:
     A warning has the keys `policy`, `rule`, `field` and `message`.
     """
     warnings: list[dict[str, Any]] = []
-    token = _COLLECTED.set(warnings)
+    token, taken_token = _COLLECTED.set(warnings), _TAKEN.set(0)
     try:
         yield warnings
     finally:
         _COLLECTED.reset(token)
+        _TAKEN.reset(taken_token)
+
+
+def take_new_warnings() -> list[dict[str, Any]]:
+    """Return the warnings that were collected since the last call in this block."""
+    collected, taken = _COLLECTED.get() or [], _TAKEN.get()
+    _TAKEN.set(len(collected))
+    return collected[taken:]
 
 
 def record_warnings(text: str | None) -> None:

@@ -75,6 +75,9 @@ def status(
         jobs = {_name(job): job for job in (*failing["jobs"], *others["jobs"])}
         lost_runs = {name: _lost_run(client, name) for name in map(_name, failing["jobs"])}
         alarms = [*crontab_lines(client, jobs.values())] if output is Output.TABLE else []
+        has_chains = any(job.get("dependencies") or job.get("covers") for job in jobs.values())
+        if has_chains and output is Output.TABLE:
+            alarms += _out_of_date_lines(client, namespace)
         dated_runs = {
             name: lost_runs.get(name) or _last_run(client, job)
             for name, job in jobs.items()
@@ -107,6 +110,17 @@ def status(
 
 def _name(job: Mapping[str, Any]) -> str:
     return f"{job['namespace']}/{job['name']}"
+
+
+def _out_of_date_lines(client: ApiClient, namespace: str) -> list[str]:
+    """Point to work that is out of date, which leaves its jobs healthy."""
+    try:
+        outstanding = client.work.list(namespace=namespace, since="7d", outstanding=True)["work"]
+    except ApiError:  # the node is older, or the caller may not read runs
+        return []
+    if any(work.get("is_out_of_date") for work in outstanding):
+        return ["Some work is out of date; to list it, run: chronosctl run outstanding"]
+    return []
 
 
 def _lost_run(client: ApiClient, job: str) -> types.Execution | None:

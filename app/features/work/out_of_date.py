@@ -1,7 +1,7 @@
 """Finds successful work that is out of date. The functions block while they read the history.
 
 Work is out of date if a user has marked it as wrong, if a result that it needs was replaced after
-its run started, or if it needs work that is out of date. The search starts from the repeats
+its run took it, or if it needs work that is out of date. The search starts from the repeats
 and manual runs that can replace a result, and usually ends there.
 """
 
@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from msgspec import structs
 from starlette.requests import Request
 
 from app.api.deps import actor_of, node_services
@@ -22,10 +21,12 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.guard.caller import access_of
 from engine.guard.need import needs_on_job
+from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.workflow_records import resumed_among
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
-from engine.model.runs.context import Trigger
+from engine.model.runs.context import RunContext
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord
@@ -41,6 +42,13 @@ class OutOfDate(NamedTuple):
 
     work: WorkRecord
     reason: str
+
+
+class _InputTimes(NamedTuple):
+    """A run lacks upstream results that are later than `taken_us`, or `by_hand_us` if manual."""
+
+    taken_us: Instant
+    by_hand_us: Instant
 
 
 class Findings(NamedTuple):
@@ -101,7 +109,7 @@ def find_out_of_date(
             for each in all_candidates(view, past, chain)
             if not each.job.spec.latest_only or is_latest(view, each.job, each.work, now_us)
         ]
-        found |= _judge(history, [*_with_manual_results(candidates)])
+        found |= _judge(history, candidates)
     in_periods = {key: each for key, each in found.items() if _is_in(each.work, periods)}
     return Findings(in_periods, unchecked)
 
@@ -142,51 +150,28 @@ def _replaced_times(
     return {key: (first_us, last_us + 1) for key, first_us, last_us in rows if key in jobs}
 
 
-def _with_manual_results(candidates: Sequence[Candidate]) -> Iterator[Candidate]:
-    """Let the needed work of a period count as repeated if its job was later run by hand."""
-    jobs = {job.id: job for job, _, _ in candidates if job.spec.covers}
-    by_hand = {
-        (job.id, job.dates.position_of(work.fire_us)): work
-        for job, work, _ in candidates
-        if job.id in jobs and work.cause is Trigger.MANUAL and work.outcome is Outcome.SUCCEEDED
-    }
-
-    def latest(work: WorkRecord) -> WorkRecord:
-        if work.job_id not in jobs or work.is_wrong:
-            return work
-        position = jobs[work.job_id].dates.position_of(work.fire_us, work.original_us)
-        manual = by_hand.get((work.job_id, position))
-        if manual is None or manual.decided_index < work.decided_index:
-            return work
-        times = {"decided_index": manual.decided_index, "decided_us": manual.decided_us}
-        return structs.replace(work, is_repeated=True, reason_code=None, **times)
-
-    for candidate in candidates:
-        required = candidate.required.items() if by_hand else ()
-        current = {name: [*map(latest, works)] for name, works in required}
-        yield candidate._replace(required=current or candidate.required)
-
-
 def _judge(history: Readable, candidates: Sequence[Candidate]) -> dict[str, OutOfDate]:
     """Return the out-of-date work among candidates that come after the work that they need."""
     successes = [each for each in candidates if each.work.outcome is Outcome.SUCCEEDED]
-    starts = _start_times(history, [each.work for each in successes if any(_repeats(each))])
+    times = _input_times(history, [each for each in successes if any(_repeats(each))])
     found: dict[str, OutOfDate] = {}
     for candidate in successes:
         work = candidate.work
-        started_us = starts.get(work.run, work.decided_us)
-        if reason := _reason(candidate, started_us, found):
+        if reason := _reason(candidate, times, found):
             found[work.key] = OutOfDate(work, reason)
     return found
 
 
-def _reason(candidate: Candidate, started_us: Instant, found: Mapping[str, OutOfDate]) -> str:
+def _reason(
+    candidate: Candidate, times: Mapping[str, _InputTimes], found: Mapping[str, OutOfDate]
+) -> str:
     job, work, required = candidate
     if work.is_wrong:
         return work.reason
     is_accepted = work.reason_code is Reason.MARKED_DONE
     for name, other in _repeats(candidate):
-        if other.decided_index > work.decided_index or other.decided_us > started_us:
+        taken_us = times[work.run].by_hand_us if other.is_by_hand else times[work.run].taken_us
+        if other.decided_index > work.decided_index or other.decided_us > taken_us:
             event = "was marked as wrong" if other.is_wrong else "has run again"
             return f"{_shown(job, name)} {event}"
     for name, works in () if is_accepted else required.items():
@@ -196,6 +181,8 @@ def _reason(candidate: Candidate, started_us: Instant, found: Mapping[str, OutOf
 
 
 def _shown(job: Job, upstream: str) -> str:
+    if upstream == f"{job.namespace}/{job.name}":  # it waits for its own previous work
+        return "its previous work"
     return upstream.removeprefix(f"{job.namespace}/")
 
 
@@ -208,8 +195,29 @@ def _repeats(candidate: Candidate) -> Iterator[tuple[str, WorkRecord]]:
                 yield name, work
 
 
-def _start_times(history: Readable, works: Sequence[WorkRecord]) -> dict[str, Instant]:
-    if not works:
+def _input_times(history: Readable, candidates: Sequence[Candidate]) -> dict[str, _InputTimes]:
+    """Return when each run took the results of its upstream work, by the run's ID."""
+    if not candidates:
         return {}
-    parameters = {"ids": [work.run for work in works], "since": min(w.decided_us for w in works)}
-    return dict(fetch_all(history, sql("run_starts"), parameters))
+    runs = [work.run for _, work, _ in candidates]
+    contexts, resumed = contexts_of(history, runs), resumed_among(history, runs)
+    parameters = {
+        "ids": runs + [context.first_run for context in contexts.values() if context.first_run],
+        "since": min(min(work.fire_us, work.decided_us) for _, work, _ in candidates),
+    }
+    starts: dict[str, Instant] = dict(fetch_all(history, sql("run_starts"), parameters))
+    times = {}
+    for job, work, _ in candidates:
+        context = contexts.get(work.run, RunContext())
+        taken_us = starts.get(work.run, work.decided_us)
+        if work.reason_code is Reason.MARKED_DONE:  # a user has accepted the results as they were
+            times[work.run] = _InputTimes(taken_us, taken_us)
+            continue
+        # A rerun keeps the upstream's outputs, and a resume what its first steps made of them.
+        if context.first_run and (job.spec.reads_upstream or work.run in resumed):
+            taken_us = context.checked_us or starts.get(context.first_run, taken_us)
+        # Files are always current, but only a repair passes on the outputs of a manual run.
+        times[work.run] = _InputTimes(
+            taken_us, context.checked_us if job.spec.reads_upstream else taken_us
+        )
+    return times

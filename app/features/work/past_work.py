@@ -20,8 +20,9 @@ from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job, JobSpec
-from engine.model.runs.context import fire_time_key
+from engine.model.runs.context import Trigger, fire_time_key
 from engine.model.runs.execution import Execution, Status
+from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord, open_work, unscheduled_work
 from engine.state.view import View
 from engine.timing.local_days import day_at
@@ -92,9 +93,9 @@ class PastWork:
 
     def timeline(self, job: Job) -> list[WorkRecord]:
         """Return the work of a job that dependencies can ask for."""
-        return [
-            work for work in self.of(job) if work.cause.has_fire_time or not job.spec.has_schedule
-        ]
+        works = self.of(job)
+        timeline = [work for work in works if work.cause.has_fire_time or not job.spec.has_schedule]
+        return _with_manual_results(job, timeline, works) if job.spec.covers else timeline
 
     def outputs(self, runs: Sequence[str]) -> dict[str, dict[str, str]]:
         """Return the outputs of some finished runs."""
@@ -283,3 +284,31 @@ def _work_at(period: WorkRecord, fire_us: Instant, original_us: Instant) -> Work
     """Return the work of one fire time of a range, which a calendar may have moved."""
     moved_from_us = 0 if original_us == fire_us else original_us
     return structs.replace(period.at(fire_us), original_us=moved_from_us)
+
+
+def _with_manual_results(
+    job: Job, timeline: Sequence[WorkRecord], works: Sequence[WorkRecord]
+) -> list[WorkRecord]:
+    """Replace the result of each period with that of a manual run which has succeeded since."""
+    manual = (work for work in works if work.cause is Trigger.MANUAL and work.has_result)
+    latest_by_period = {
+        job.dates.position_of(work.fire_us): work
+        for work in sorted(manual, key=lambda work: work.decided_index)
+        if work.reason_code is not Reason.MARKED_DONE
+    }
+
+    def current(work: WorkRecord) -> WorkRecord:
+        by_hand = latest_by_period.get(job.dates.position_of(work.fire_us, work.original_us))
+        if not (by_hand and work.has_result and by_hand.decided_index > work.decided_index):
+            return work
+        return structs.replace(
+            work,
+            run=by_hand.run,
+            decided_index=by_hand.decided_index,
+            decided_us=by_hand.decided_us,
+            reason_code=None,
+            is_repeated=True,
+            is_by_hand=True,
+        )
+
+    return [*map(current, timeline)] if latest_by_period else [*timeline]

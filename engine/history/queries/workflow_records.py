@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Any, NamedTuple
 
 import msgspec
@@ -74,3 +75,16 @@ def records_of(history: Readable, run: ExecutionId) -> RunRecords:
     workers = {node: data["workers"] for node, data in lists.items() if isinstance(data, dict)}
     lists |= {node: entry_keys(names) for node, names in workers.items()}
     return RunRecords(start, lists, workers)
+
+
+def resumed_among(history: Readable, runs: Collection[ExecutionId]) -> set[ExecutionId]:
+    """Return those workflow runs that took over results from an earlier run."""
+    query = (
+        "SELECT run_id, data FROM workflow_records "
+        "WHERE step = '' AND run_id IN (SELECT unnest($runs::VARCHAR[]))"
+    )
+    starts = (
+        (run, msgspec.json.decode(data, type=RunStart))
+        for run, data in fetch_all(history, query, {"runs": [*runs]})
+    )
+    return {run for run, start in starts if start.steps or start.entries or start.sub_runs}

@@ -31,6 +31,7 @@ class WorkRecord(Value, frozen=True, kw_only=True):
         stand_in: a manual run that dependents accept in place of this fire time, with its status.
         released_us: when its run stopped waiting for dependencies; 0 if it never waited.
         while_disabled: the job was disabled, but has no schedule or was started automatically.
+        is_by_hand: `run` is a later manual run of the same period, whose result dependents get.
     """
 
     key: str
@@ -53,6 +54,7 @@ class WorkRecord(Value, frozen=True, kw_only=True):
     stand_in: tuple[ExecutionId, Status] | None = None
     released_us: Instant = 0
     while_disabled: bool = False
+    is_by_hand: bool = False
 
     @property
     def is_range(self) -> bool:

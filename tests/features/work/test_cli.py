@@ -2,6 +2,8 @@
 
 import json
 
+from app.features.work.planning import RepairPlanner
+from app.writes.policies import add_warning
 from engine.core.clock import rfc3339
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.repairs import AdvanceRepair
@@ -59,3 +61,32 @@ def test_one_date_is_run_and_then_marked_as_wrong(run, served_api_node):
     assert run("repair", "a", "--date", "2024-02-01", *options).exit_code == 0
     store.apply(AdvanceRepair(epoch=store.view.epoch, id=store.view.repairs()[-1].id))
     assert "out of date" in run("run", "outstanding", "--since", "2024-02-01").output
+
+
+def test_status_points_to_work_that_is_out_of_date(run, served_api_node):
+    run("apply", "-f", "-", stdin=json.dumps(JOB | {"schedule": "@daily", "covers": "day"}))
+    store = served_api_node.store
+
+    def repair(*options):
+        run("repair", "a", "--date", "yesterday", "--yes", "--no-wait", *options)
+        store.apply(AdvanceRepair(epoch=store.view.epoch, id=store.view.repairs()[-1].id))
+
+    repair("--which", "all")
+    (execution,) = store.view.open_executions()
+    served_api_node.begin(execution.id)
+    served_api_node.finish(execution.id, AttemptOutcome.SUCCESS)
+    assert "out of date" not in run("status").output
+    repair("--mark-wrong", "--note", "empty")
+    assert "run outstanding" in run("status").output
+
+
+def test_the_warnings_of_a_plan_come_before_its_question(run, monkeypatch):
+    def warn_in_preview(*_):
+        add_warning("job", ("default", "a"), "jobs", "the table may be overwritten")
+
+    run("apply", "-f", "-", stdin=json.dumps(JOB | {"schedule": "@daily", "enabled": True}))
+    plan = RepairPlanner.plan
+    monkeypatch.setattr(RepairPlanner, "plan", lambda *given: warn_in_preview() or plan(*given))
+    output = run("repair", "a", "--date", "yesterday", "--which", "all").output
+    assert output.count("may be overwritten") == 1
+    assert output.index("may be overwritten") < output.index("--yes")

@@ -3,7 +3,7 @@
 import pytest
 
 from engine.core import limits
-from tests.kit.pipeline import days
+from tests.kit.pipeline import TARGET, days
 
 
 @pytest.fixture(params=["add_chain", "add_followers"])
@@ -103,6 +103,68 @@ async def test_running_a_period_by_hand_leaves_its_dependents_out_of_date(pipeli
     assert sorted(await pipeline.outstanding()) == ["load/11", "report/11"]
     await pipeline.repair("extract", downstream=True)
     assert (pipeline.done, await pipeline.outstanding()) == (["load/11", "report/11"], [])
+
+
+async def add_reader(pipeline):
+    """Add a job whose request names the URL that `extract` had, which is that job's output."""
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    output = "run.upstream.extract.outputs.file"
+    await pipeline.add("load", "0 3 * * *", output, covers="previous-day", dependencies=["extract"])
+
+
+async def correct_extract(pipeline):
+    await pipeline.edit("extract", webhook={"url": f"{TARGET}fixed"})
+
+
+@pytest.mark.parametrize("time", ["11 02:30", "11 09:00"])
+async def test_a_repair_passes_on_the_result_of_a_run_by_hand(pipeline, time):
+    await add_reader(pipeline)
+    pipeline.run_until(time)
+    await correct_extract(pipeline)
+    await pipeline.call("jobs/default/extract/trigger", {})
+    pipeline.run_until("11 10:00")
+    assert await pipeline.outstanding() == ["load/10"]
+    await pipeline.repair("extract", downstream=True)
+    assert (pipeline.done, await pipeline.outstanding()) == (["load/fixed"], [])
+
+
+async def test_a_rerun_that_keeps_replaced_outputs_stays_out_of_date(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    await correct_extract(pipeline)
+    await rerun(pipeline, "extract", "10")
+    pipeline.run_until("11 10:00")
+    await rerun(pipeline, "load", "10")
+    assert (pipeline.done[-1], await pipeline.outstanding()) == ("load/extract_10", ["load/10"])
+    await pipeline.repair("extract", downstream=True)
+    assert (pipeline.done, await pipeline.outstanding()) == (["load/fixed"], [])
+
+
+async def test_a_resume_that_reuses_steps_from_before_a_repeat_is_out_of_date(pipeline):
+    await pipeline.add("extract", "0 2 * * *")
+    nodes = {
+        name: {
+            "type": "http",
+            "config": {"url": TARGET + name},
+            "retry_policy": {"max_attempts": 1},
+        }
+        for name in ("read", "send")
+    }
+    flow = {"name": "flow", "schedule": "0 3 * * *", "dependencies": ["extract"], "enabled": True}
+    await pipeline.call(
+        "workflows",
+        flow | {"nodes": nodes, "edges": [{"source_node": "read", "target_node": "send"}]},
+    )
+    pipeline.failing = {"send"}
+    pipeline.run_until("11 09:00")
+    pipeline.failing = set()
+    await rerun(pipeline, "extract", "11")
+    pipeline.run_until("11 10:00")
+    (failed,) = (await pipeline.call("work?job=flow"))["work"]
+    await pipeline.call(f"workflows/default/flow/runs/{failed['execution_id']}/restart", {})
+    assert (pipeline.done[-1], await pipeline.outstanding()) == ("send", ["flow/11"])
+    await pipeline.repair("extract", downstream=True)
+    assert (pipeline.done, await pipeline.outstanding()) == (["read", "send"], [])
 
 
 async def test_it_keeps_its_success_if_the_repair_of_its_upstream_fails(pipeline):
