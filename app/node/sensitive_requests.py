@@ -57,9 +57,14 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
 
 
 def _gates_others(view: View, run: Execution, job: Job) -> bool:
-    """Return whether a command may have a guard, and a step, job or trigger awaits its success."""
+    """Return whether a command may have a guard, and its success stands for real work.
+
+    That is so if a period must be delivered, or if a step, job or trigger awaits the success.
+    """
     if not (job.spec.target and "&&" in job.spec.target.options.get("run", "")):
         return False
+    if job.spec.covers or job.spec.follows_upstream:
+        return True
     return bool(run.part or view.waited_for_by(job.id)) or any(
         matches_event_type(JOB_SUCCEEDED, trigger.body.get("event_types", ()))
         for trigger in view.resources("trigger")

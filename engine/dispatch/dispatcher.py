@@ -53,7 +53,7 @@ class Request(Record, frozen=True, kw_only=True):
         is_sampled: whether the trace is sampled, which is passed on to the target.
         checks_response: whether a success condition or a plugin needs the whole response.
         discards_output: whether the response is captured only for that check.
-        gates_others: for a command with guards, whether its success lets other work start.
+        gates_others: for a command with guards, whether other work or a period needs its success.
     """
 
     execution: Execution

@@ -169,8 +169,8 @@ def _check_mode(order: Order, settings: CommandSettings) -> Command:
     command = order.command
     if command.mode not in settings.modes:
         raise Refused(
-            f"this machine runs no commands in mode {command.mode}; add the mode to "
-            "commands.modes in its configuration"
+            f"this machine runs no commands in mode {command.mode}; start Chronos there with "
+            f"--commands {command.mode}, or add the mode to commands.modes in its configuration"
         )
     return command
 

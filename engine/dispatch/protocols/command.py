@@ -158,9 +158,13 @@ def result_of_run(
     if spec.as_cron and spec.target and order.options["run"] != spec.target.options["run"]:
         command = command.model_copy(update={"run": spec.target.options["run"]})
         is_harmless = not (ran.written or request.gates_others)
+        is_conditional = ran.exit_status == CONDITION_STATUS and spec.is_conditional
+        if is_harmless and (ran.exit_status == GUARD_STATUS or is_conditional):
+            outputs = {**ran.report.outputs, "ended": "at a condition, with nothing to do"}
+            ran = structs.replace(ran, report=structs.replace(ran.report, outputs=outputs))
         if ran.exit_status == GUARD_STATUS:
             ran = structs.replace(ran, exit_status=0 if is_harmless else 1)
-        elif ran.exit_status == CONDITION_STATUS and spec.is_conditional:
+        elif is_conditional:
             ran = structs.replace(ran, exit_status=1)
             if is_harmless:
                 command = command.model_copy(update={"success_codes": (0, 1)})

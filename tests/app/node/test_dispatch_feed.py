@@ -102,6 +102,14 @@ def test_a_failed_guard_counts_only_if_another_job_depends_on_it(has_dependent):
     assert led.hands.requests[0].gates_others is has_dependent
 
 
+def test_a_failed_guard_counts_if_the_job_must_deliver_a_period():
+    led = LeaderHarness()
+    guarded = dispatch("command", run="test -f feed && load") | {"schedule": "@daily"}
+    led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, as_cron=True, covers="day", **guarded),)))
+    led.do(StartExecutions(epoch=1, fires=(Fire("job_backup", 1, 10 * SECOND, 20 * SECOND),)))
+    assert led.hands.requests[0].gates_others
+
+
 def test_queued_attempts_are_dropped_when_leadership_changes() -> None:
     led = LeaderHarness()
     led.hands.told.clear()
