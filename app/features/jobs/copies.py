@@ -48,7 +48,8 @@ def restore_commands(copy: types.BackupCopy) -> list[tuple[str, str]]:
     commands = (
         ("To restore it, run on that machine, as the job's user:", copy["restore_command"]),
         (
-            "To restore it with its owners, privileges and events, an administrator runs as root:",
+            "To restore it with its events and its tables' owners and privileges, "
+            "an administrator runs as root:",
             copy.get("admin_restore_command", ""),
         ),
     )

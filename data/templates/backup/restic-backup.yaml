@@ -121,11 +121,14 @@ job:
           MIN_SIZE_PERCENT: "{{min_size_percent}}"
           ACCEPT_CHANGE: "${{ inputs.accept_change }}"
           CHECK_PERCENT: "{{check_percent}}"
+          SOURCE: "{{source}}"
+          EXCLUDE: "{{exclude}}"
         run: |
           #!/bin/bash
           #include backup-helpers-1.sh
           #include backup-2.sh
           #include backup-notes-1.sh
+          #include backup-source-2.sh
           #include restic-1.sh
           #include restic-copies-1.sh
 

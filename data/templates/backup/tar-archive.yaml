@@ -36,7 +36,7 @@ check: |
   #include check-source-1.sh
   need_program tar
   need_program gzip
-  is_outside() { ! is_in_source "$(cd "$DIRECTORY" && pwd -P)"; }
+  is_outside() (require_outside_source "$DIRECTORY")
   need_directory "$DIRECTORY"
   need_source && [ -d "$DIRECTORY" ] && need "the backup directory is outside the source" is_outside
 job:
@@ -74,7 +74,7 @@ job:
         write_copy() {
           local messages problems
           measure_source
-          ! is_in_source "$(cd "$DIRECTORY" && pwd -P)" || fail "Choose a backup directory outside $SOURCE."
+          require_outside_source "$DIRECTORY"
           find_outside_links
           # Both programs also fail if a file is deleted meanwhile, so their messages decide.
           messages=$({ list_source ! -type s -print0 |

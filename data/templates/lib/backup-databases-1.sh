@@ -11,6 +11,7 @@
 #   drop_scratch
 #   restore_line FILE NAME, admin_restore_line FILE NAME
 if [ "$DATABASE" = '*' ]; then is_server_copy=true extension=dumps; else is_server_copy=false extension=$dump_extension; fi
+dump_contents=()
 
 clear_leftovers() {
   clear_partial_files
@@ -25,7 +26,7 @@ write_copy() {
 }
 
 write_server_copy() {
-  local names name file
+  local names name file was_empty rows_before
   names=$(list_databases)
   mkdir "$partial"
   dump_accounts "$partial/accounts.sql"
@@ -33,10 +34,15 @@ write_server_copy() {
     [ -n "$name" ] || continue
     echo "Dumping $name"
     file=$(sed 's/%/%25/g; s|/|%2F|g; s/^\./%2E/' <<<"$name").$dump_extension
+    was_empty=$is_empty is_empty=true rows_before=${rows:-0}
     dump_database "$name" "$partial/$file" </dev/null
+    [[ $file == restored_* ]] || dump_contents+=("$is_empty $((${rows:-0} - rows_before)) $file")
+    $was_empty || is_empty=false
   done <<<"$names"
   write_restore_script restore_line restore.sh
   write_restore_script admin_restore_line restore-as-administrator.sh
+  # If the job's user is an administrator, its own script already restores everything.
+  if cmp -s "$partial/restore.sh" "$partial/restore-as-administrator.sh"; then rm "$partial/restore-as-administrator.sh"; fi
 }
 
 # write_restore_script FUNCTION FILE: writes nothing if the function prints no command.
@@ -80,6 +86,25 @@ compare_sizes() {
     [[ -e $old && $name != restored_* ]] || continue
     if [ -e "$copy/$name" ]; then new=$(file_bytes "$copy/$name"); fi
     compare "bytes in $name" "$new" "$(file_bytes "$old")"
+  done
+}
+
+# A schema can outweigh its rows, so those of each database are compared too.
+compare_parts() {
+  local contents has_no_data count file had_no_data old_count
+  for contents in "${dump_contents[@]}"; do
+    read -r has_no_data count file <<<"$contents"
+    read -r had_no_data old_count <<<"$(read_note "contents of $file")"
+    if ((${old_count:-0} >= 100)); then compare "rows in $file" "$count" "$old_count"; fi
+    if $has_no_data && [ "$had_no_data" = false ] && ((MIN_SIZE_PERCENT > 0)); then shrinkage="has no data in $file"; fi
+  done
+}
+
+note_parts() {
+  local contents has_no_data count file
+  for contents in "${dump_contents[@]}"; do
+    read -r has_no_data count file <<<"$contents"
+    write_note "contents of $file" "$has_no_data $count"
   done
 }
 

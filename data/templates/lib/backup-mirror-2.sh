@@ -17,6 +17,7 @@ require_earlier_copy() {
 make_copy() {
   if [[ $copy == /* ]]; then require_mounted "$copy"; fi
   measure_source
+  if [[ $copy == /* ]]; then require_outside_source "$copy"; fi
   find_outside_links
   report files "$files"
   report bytes "$bytes"

@@ -13,6 +13,7 @@ enter_source() {
   sources=() members=() excluded=() pruned=(-false)
   while IFS= read -r given; do
     [ -n "$given" ] || continue
+    [ ! -f "$given" ] || fail "$given is a file. Give the directory that contains it."
     cd -P "$given" 2>/dev/null || fail "$given cannot be opened. Check that its file system is mounted."
     case $(ls -A) in
       '' | lost+found) fail "$given is empty. Check that its file system is mounted." ;;
@@ -26,13 +27,14 @@ enter_source() {
 # exclude_from MEMBER PATH: a pattern without a slash is a name at any depth. Any other is a path,
 # either in full or from the source.
 exclude_from() {
-  local top pattern deeper
+  local top pattern deeper is_at_any_depth
   top=$(escape_pattern <<<"$1")
   while read -r pattern; do
+    is_at_any_depth=false
     case $pattern in
       "$2"/*) pattern=${pattern#"$2"} ;;
       ./*) pattern=${pattern#.} ;;
-      '**/'*) pattern=${pattern#'**/'} ;;
+      '**/'*) pattern=${pattern#'**/'} is_at_any_depth=true ;;
     esac
     pattern=${pattern%/}
     if [[ $pattern == */* ]]; then
@@ -40,6 +42,7 @@ exclude_from() {
       deeper=$(sed 's|[^/][^/]*|*|g' <<<"$pattern")/*
       pruned+=(-o -path "$top/$pattern" ! -path "$top/$deeper")
       excluded+=("${top#.}/$pattern")
+      if $is_at_any_depth; then pruned+=(-o -path "$top/*/$pattern") excluded+=("${top#.}/**/$pattern"); fi
     elif [ -n "$pattern" ]; then
       pruned+=(-o -name "$pattern" -path "$top/*")
       excluded+=("${top#.}/$pattern" "${top#.}/**/$pattern")
@@ -58,6 +61,14 @@ is_in_source() {
     if [[ $1/ == "${source%/}"/* ]]; then return 0; fi
   done
   return 1
+}
+
+# require_outside_source PATH: a copy inside its source would contain all earlier copies.
+require_outside_source() {
+  local path=$1 advice="Choose a backup directory outside $SOURCE, or create it and add it to exclude."
+  if [ -d "$1" ]; then path=$(readlink -f "$1"); fi
+  is_in_source "$path" || return 0
+  [[ -d $path && -z $(find_in_source -samefile "$path" -print) ]] || fail "$advice"
 }
 
 # Enters the source, and sets `files` and `bytes`.

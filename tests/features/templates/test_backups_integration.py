@@ -443,16 +443,17 @@ def test_sources_and_excluded_files(job, subject, has_two_sources):
         job.fails("is empty")
 
 
-@only(*(kind for kind in DIRECTORIES if not issubclass(kind, Restic)))
+@only(*DIRECTORIES)
 def test_the_total_does_not_hide_the_loss_of_a_small_source(job, subject):
     small = subject.root / "etc"
     (small / "sub").mkdir(parents=True)
     (small / "app.conf").write_text("text")
-    deletion = {} if isinstance(subject, Tar) else {"delete": True}
+    is_mirror = isinstance(subject, Rsync | Rclone)
+    deletion = {"delete": True} if is_mirror else {}
     job.change(source=f"{subject.source}, {small}", **deletion).backs_up()
     (small / "app.conf").unlink()
     job.fails(f"0 files from {small} instead of 1")
-    assert isinstance(subject, Tar) or [*subject.destination.rglob("app.conf")]
+    assert not is_mirror or [*subject.destination.rglob("app.conf")]
 
 
 @only(Tar)
@@ -489,6 +490,8 @@ def test_all_databases_and_further_options(node, subject):
     for name in restored:
         subject.sql(f"DROP DATABASE {name}")
     job.run()
+    subject.sql("DELETE FROM a", "small")
+    job.fails("no data in small")
     subject.sql("DROP DATABASE small")
     job.fails("0 bytes in small")
     job.run(accept_change=True)
@@ -511,6 +514,15 @@ def test_a_mirror_keeps_a_directory_that_was_moved_and_linked(job, subject):
     assert "up[loads]" in Run(job.node, job.start()).warnings
     assert (subject.destination / "up[loads]/a.item").resolve().is_relative_to(subject.destination)
     assert (subject.destination / "up[loads]/a.item").exists()
+
+
+@only(Rsync)
+def test_a_mirror_inside_its_source_must_be_excluded(node, subject):
+    inside = subject.source / "mirror"
+    BackupJob(node, subject, destination=str(inside)).fails("outside")
+    assert not [*inside.glob("*")]
+    BackupJob(node, subject, destination=str(inside), exclude="mirror").run()
+    assert not (inside / "mirror").exists()
 
 
 @only(Rsync, Rclone)
