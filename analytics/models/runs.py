@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import MetricGoal, Sensitivity
+from engine.model.runs.report import BUILT_IN_METRICS
 
 _SCHEDULE_ENDED_US: Final = 8 * DAY_US
 """Scheduled runs have ceased after this long without one, or after twice their longest gap."""
@@ -25,6 +26,7 @@ _OPTIONAL_ARRAYS: Final = {
     "is_scheduled": np.bool_,
     "is_repeat": np.bool_,
     "is_replaced": np.bool_,
+    "entry": np.int32,
     "run_counts": np.int64,
     "failure_counts": np.int64,
 }
@@ -51,6 +53,7 @@ class Runs:
             it started all of them.
         is_repeat: whether it is a rerun or a backfill, which only the series of metrics have.
         is_replaced: whether such a run has since given it another value.
+        entry: identifies a step's work among the entries of its fan-out; 0 if it is no step.
         run_counts, failure_counts: if each element stands for an hour, the number of its runs and
             of its failed runs.
         metric: if set, these are the successful runs with this metric, and `duration_ms` holds its
@@ -72,6 +75,7 @@ class Runs:
     is_scheduled: NDArray[np.bool_] | None = None
     is_repeat: NDArray[np.bool_] | None = None
     is_replaced: NDArray[np.bool_] | None = None
+    entry: NDArray[np.int32] | None = None
     run_counts: NDArray[np.int64] | None = None
     failure_counts: NDArray[np.int64] | None = None
     metric: str = ""
@@ -98,19 +102,50 @@ class Runs:
         has_ceased = self.at_us[-1] - scheduled.at_us[-1] > quiet_us
         return [others, scheduled] if has_ceased else [scheduled, others]
 
-    def with_repeats_applied(self) -> Runs:
-        """Return the first run of each fire time, with the ID and value of its latest repeat."""
-        if self.is_repeat is None or not self.is_repeat.any():
+    def current_values(self) -> Runs:
+        """Return one value of a metric for each fire time, after all repeats of its work."""
+        runs = self._with_repeats_applied()
+        is_reported = bool(self.metric) and self.metric not in BUILT_IN_METRICS
+        return runs._with_entries_combined() if is_reported else runs
+
+    def _with_repeats_applied(self) -> Runs:
+        """Return the first run of each piece of work, with the ID and value of its latest."""
+        if self.is_repeat is None or self.entry is None or not len(self):
             return self
-        runs, repeats = self.only(~self.is_repeat), self.only(self.is_repeat)
-        latest = np.maximum(0, np.searchsorted(repeats.at_us, runs.at_us, side="right") - 1)
-        is_replaced = repeats.at_us[latest] == runs.at_us
-        is_replaced &= repeats.duration_ms[latest] != runs.duration_ms
-        return replace(
-            runs,
+        order = np.lexsort((self.entry, self.at_us))  # stable, so the latest run comes last
+        is_first = np.append(
+            True, (np.diff(self.at_us[order]) != 0) | (np.diff(self.entry[order]) != 0)
+        )
+        first, latest = order[is_first], order[np.append(is_first[1:], True)]
+        is_replaced = self.duration_ms[latest] != self.duration_ms[first]
+        runs = replace(
+            self.only(first),
             is_replaced=is_replaced,
-            ids=np.where(is_replaced, repeats.ids[latest], runs.ids),
-            duration_ms=np.where(is_replaced, repeats.duration_ms[latest], runs.duration_ms),
+            ids=np.where(is_replaced, self.ids[latest], self.ids[first]),
+            duration_ms=self.duration_ms[latest],
+        )
+        # A repeat stands alone if the first run failed. That of a manual run is as little typical
+        # as the manual run itself.
+        is_regular_work = (self.entry != 0) | (
+            self.is_scheduled if self.is_scheduled is not None else True
+        )
+        return runs.only((~self.is_repeat | is_regular_work)[first])
+
+    def _with_entries_combined(self) -> Runs:
+        """Return the mean of a fan-out's entries, or the entry that is furthest beyond a bound."""
+        starts = np.flatnonzero(np.append(True, np.diff(self.at_us) > 0)[: len(self)])
+        if len(starts) == len(self):
+            return self
+        values, excess = self.duration_ms, np.zeros(len(self))
+        for goal in (goal for goal in self.goals if goal.name == self.metric):
+            if goal.at_least is not None:
+                excess = np.maximum(excess, goal.at_least - values)
+            if goal.at_most is not None:
+                excess = np.maximum(excess, values - goal.at_most)
+        worst = np.lexsort((-excess, self.at_us))[starts]
+        means = np.add.reduceat(values, starts) / np.diff(np.append(starts, len(self)))
+        return replace(
+            self.only(worst), duration_ms=np.where(excess[worst] > 0, values[worst], means)
         )
 
     def longest_at_each_time(self) -> Runs:
@@ -204,7 +239,7 @@ def metric_pairs(
         return replace(runs, timezone=job.timezone, sensitivity=job.sensitivity, goals=job.goals)
 
     hours = {means.metric: with_settings(means) for means in hourly}
-    own = (with_settings(runs.with_repeats_applied()) for runs in series)
+    own = (with_settings(runs).current_values() for runs in series)
     return [(runs, hours.get(runs.metric, runs.only(slice(0)))) for runs in own]
 
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, time, timedelta
 from http import HTTPStatus
 from math import copysign, isclose
-from statistics import median
+from statistics import fmean, median
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import streamlit as st
@@ -57,10 +58,12 @@ class Series(NamedTuple):
     name: str
     values: list[types.MetricValue]
     step: str = ""
+    is_mean: bool = False
 
     @property
     def title(self) -> str:
-        return metric_title(self.name) if self.name else "Duration"
+        title = metric_title(self.name) if self.name else "Duration"
+        return f"{title} (mean of the entries)" if self.is_mean else title
 
     @property
     def median(self) -> float:
@@ -112,7 +115,26 @@ def read_series(console: Console, job_id: str, period: TimeRange | None = None) 
         if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
             raise
         return []
-    return [Series(metric["name"], metric["latest"]) for metric in listed["metrics"]]
+    return [series_of(metric) for metric in listed["metrics"]]
+
+
+def series_of(metric: types.MetricSummary) -> Series:
+    """Return a metric's values, with the mean of the entries for each fire time of a fan-out."""
+    name, values = metric["name"], metric["latest"]
+    by_time: dict[str, dict[str, types.MetricValue]] = defaultdict(dict)
+    for value in values:  # newest first, so each entry keeps the value of its latest repeat
+        by_time[value["scheduled_time"]].setdefault(value.get("step_work", ""), value)
+    groups = [[*entries.values()] for entries in by_time.values()]
+    if all(len(entries) == 1 for entries in groups):
+        return Series(name, values)
+    if metric["count"] > len(values) and len(groups) > 1:  # the oldest time may lack some entries
+        groups.pop()
+    combine = max if name == MEMORY else fmean
+    combined: list[types.MetricValue] = [
+        {**entries[0], "value": combine([entry["value"] for entry in entries])}
+        for entries in groups
+    ]
+    return Series(name, combined, is_mean=name != MEMORY)
 
 
 def _durations(recent: RecentRuns, step: str) -> list[types.MetricValue]:

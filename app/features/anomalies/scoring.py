@@ -134,7 +134,7 @@ def with_settings(runs: Runs, job: Job | None, known: Sequence[Finding]) -> Runs
     """Return runs with what detection knows of their job: its settings and accepted levels."""
     if job is not None:
         runs = replace(runs, sensitivity=job.spec.anomaly_sensitivity, goals=job.spec.goals)
-    return with_accepted_levels(runs.with_repeats_applied(), known)
+    return with_accepted_levels(runs.current_values(), known)
 
 
 def _summarize_flags(flagged: NDArray[np.bool_]) -> Verdict:

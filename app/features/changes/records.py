@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from statistics import fmean
 from typing import Any, Final, NamedTuple, cast
 
 import orjson
@@ -35,7 +36,7 @@ STEP_RUNS_MAX: Final = 2_000
 
 @dataclass(slots=True)
 class StepRecord:
-    """What a step or a plain job recorded. A fan-out has several runs, whose metrics add up."""
+    """What a step or a plain job recorded. A fan-out has the mean of its runs' metrics."""
 
     runs: list[Execution] = field(default_factory=list)
     files: list[StoredFile] = field(default_factory=list)
@@ -161,8 +162,10 @@ def read_records(services: Services, runs: Sequence[Execution]) -> list[RunRecor
             step.files += files[run_id]
             step.outputs = outputs.get(run_id, {}) if len(step.runs) == 1 else {}
             step.values += values.get(run_id, ())
-            for name, value in metrics[run_id].items():
-                step.metrics[name] = step.metrics.get(name, 0.0) + value
+    for step in (step for of_run in steps.values() for step in of_run.values()):
+        reported = [metrics[run["id"]] for run in step.runs]
+        for name in dict.fromkeys(name for values in reported for name in values):
+            step.metrics[name] = fmean(values[name] for values in reported if name in values)
     contexts = contexts_of(services.history, [run["id"] for run in runs])
     if still_open := services.view.execution(runs[0]["id"]):
         contexts[still_open.id] = still_open.full_context

@@ -194,7 +194,7 @@ def metric_changes(
     step_name: str, step: StepRecord, earlier: Sequence[StepRecord]
 ) -> Iterator[Change]:
     """Yield the unusual metrics and outputs of a step. Row counts belong to its tables."""
-    # A failed fan-out has the metrics of only some entries, so its totals cannot be compared.
+    # A failed fan-out has the metrics of only some entries, so its means cannot be compared.
     is_whole = step.has_succeeded or len(step.runs) == 1
     row_counts = {f"{name}.rows" for each in (step, earlier[0]) for name in _tables(each)}
     for name in earlier[0].metrics if is_whole else ():

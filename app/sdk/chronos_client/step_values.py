@@ -11,6 +11,7 @@ import json
 import os
 import re
 import sys
+import unicodedata
 from collections import Counter
 from collections.abc import Callable, Sequence
 from decimal import Decimal
@@ -43,13 +44,25 @@ def save(value: object, name: str, folder: Path) -> dict[str, float]:
     text = json.dumps(entry, default=lambda path: str(path.relative_to(folder)))
     (folder / MANIFEST).write_text(text, encoding="utf-8")
     named = value.items() if isinstance(value, dict) else [(name, value)]
-    metrics = {
+    numbers = {
         key: float(number)
         for key, item in named
-        if isinstance(key, str) and _METRIC_NAME.fullmatch(key)
-        if type(number := without_numpy(item)) in (int, float, Decimal)
+        if isinstance(key, str) and type(number := without_numpy(item)) in (int, float, Decimal)
     }
-    return metrics if len(metrics) <= METRICS_MAX else {}  # a large mapping is data
+    if len(numbers) > METRICS_MAX:  # a large mapping is data
+        return {}
+    metrics = {_metric_name(key): number for key, number in numbers.items()}
+    return {key: number for key, number in metrics.items() if _METRIC_NAME.fullmatch(key)}
+
+
+def _metric_name(key: str) -> str:
+    """Return a key with only those characters that the name of a metric may have.
+
+    >>> [_metric_name(key) for key in ("F1 score", "rmse (test)", "précision", "val/auc")]
+    ['F1_score', 'rmse_test', 'precision', 'val/auc']
+    """
+    plain = unicodedata.normalize("NFKD", key).encode("ascii", "ignore").decode()
+    return "_".join(re.findall(r"[\w./@-]+", plain))
 
 
 def load(folder: Path) -> Any:
@@ -62,6 +75,14 @@ def _is_json(value: object) -> bool:
     if type(value) is dict:
         return all(type(key) is str and _is_json(item) for key, item in value.items())
     return all(map(_is_json, value)) if type(value) is list else type(value) in _SCALARS
+
+
+def _is_sequence_of_labels(value: Any) -> bool:
+    """Return whether a value is like `df.columns` or `df.name.unique()`, which become lists."""
+    if is_a(value, "numpy", "ndarray"):
+        return bool(value.dtype.hasobject) and value.ndim == 1
+    pandas = sys.modules.get("pandas")
+    return bool(pandas and isinstance(value, pandas.Index | pandas.api.extensions.ExtensionArray))
 
 
 class _Writer:
@@ -89,6 +110,8 @@ class _Writer:
             return {"type": "json", "value": value}
         if scalar := encode_scalar(value):
             return {"type": "scalar", "value": scalar}
+        if _is_sequence_of_labels(value):
+            return self.describe(value.tolist(), name, is_whole=is_whole)
         if type(value) in _COLLECTIONS.values():
             items = [self.describe(item, f"{name}.{number}") for number, item in enumerate(value)]
             return {"type": kind, "items": items}

@@ -242,8 +242,10 @@ class Queries(RunQueries):
         with self._history.cursor() as db:
             return read_job_metrics(db, [job_id], most, **options)
 
-    def measured_runs(self, job_id: JobId, since_us: Instant | None) -> list[tuple[str, Instant]]:
-        """Return the ID and fire time of each successful run, in the order in which they ended."""
+    def measured_runs(
+        self, job_id: JobId, since_us: Instant | None
+    ) -> list[tuple[str, Instant, str]]:
+        """Return the ID, fire time and entry of each successful run, in the order of their ends."""
         values = {"job_id": job_id, "ended_since": since_us}
         return fetch_all(self._history, sql("measured_runs"), values)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 import duckdb
@@ -39,6 +40,8 @@ _CAUSES: Final = {
     "Error when sniffing file": "its rows have no common separator and number of columns",
 }
 """DuckDB's own messages are long, and quote the file."""
+_LEADING_ZERO: Final = r"0\d+"
+_CODE: Final = r"0\d+|\d+[Ee]\d+"
 
 
 class _Shape(NamedTuple):
@@ -157,6 +160,7 @@ def _select_series(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, series:
     if not readable:
         return "SELECT NULL::DATE AS run_date WHERE false"
     usual = _usual_types(readable)
+    usual |= dict.fromkeys(_identifier_columns(cursor, readable, usual), TEXT)
     next(iter(readable.values())).extend(absent)  # opening one of these reports its problem
     selects = (_select(names, shape, usual) for shape, names in readable.items())
     return " UNION ALL BY NAME ".join(f"({select})" for select in selects)
@@ -175,6 +179,30 @@ def _usual_types(groups: Mapping[_Shape, Sequence[str]]) -> dict[str, str]:
         is_mostly_text = 2 * kinds[TEXT] > kinds.total()
         usual[column] = TEXT if is_mostly_text else "DOUBLE" if "DOUBLE" in typed else typed[0]
     return usual
+
+
+def _identifier_columns(
+    cursor: duckdb.DuckDBPyConnection, groups: Mapping[_Shape, list[str]], usual: Mapping[str, str]
+) -> set[str]:
+    """Return the columns that usually look like numbers, but have a code such as 007 on a day."""
+    found = set()
+    for shape, names in groups.items():
+        for column, kind in shape.columns:
+            if (
+                kind != TEXT
+                or usual.get(column.lower(), TEXT) == TEXT
+                or column in shape.empty_columns
+            ):
+                continue
+            pattern = _CODE if "INT" in usual[column.lower()] else _LEADING_ZERO
+            query = (
+                f"SELECT 1 FROM ({_select(names, shape, {})}) "  # noqa: S608  # names are quoted
+                f"WHERE regexp_full_match({_quoted(column)}::VARCHAR, '{pattern}') LIMIT 1"
+            )
+            with suppress(duckdb.Error):  # a query that reads this file reports the error
+                if cursor.execute(query).fetchone():
+                    found.add(column.lower())
+    return found
 
 
 def _shape_of(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, file: TableFile) -> _Shape:

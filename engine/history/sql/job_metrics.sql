@@ -1,11 +1,22 @@
 -- The metrics, CPU time and peak memory of the successful runs of $jobs up to $until, with the columns of
 -- `job_runs.sql` and the value as `duration_ms`. Each metric has its latest $most scheduled runs and as many others.
 -- $metric selects one metric. With $by_hour, a row has the mean of an hour's runs. Otherwise, the reported metrics of
--- reruns and backfills follow those of their fire time, because they replace its result.
-WITH runs AS (
-    SELECT job_id, id, epoch_us(scheduled_time) AS at_us, trigger = 'schedule' AS is_scheduled, job_version,
-        trigger IN ('replay', 'backfill') AS is_repeat, completed_at, cpu_ms, peak_memory_bytes
-    FROM (FROM {analyzed_runs} UNION ALL FROM {all_runs} WHERE trigger IN ('replay', 'backfill') AND NOT $by_hour)
+-- reruns, backfills and their steps follow those of their fire time, because they replace its result.
+-- `entry` tells the entries of a fan-out apart, which share their fire time.
+WITH candidates AS (
+    SELECT *, false AS is_repeat FROM {analyzed_runs}
+    UNION ALL
+    SELECT *, true FROM {all_runs}
+    WHERE NOT $by_hour AND (trigger IN ('replay', 'backfill') OR (trigger = 'workflow' AND id NOT IN (
+        SELECT id FROM {analyzed_runs} WHERE list_contains($jobs, job_id)
+    )))
+),
+runs AS (
+    SELECT job_id, id, epoch_us(scheduled_time) AS at_us, job_version, is_repeat, completed_at, cpu_ms, peak_memory_bytes,
+        trigger IN ('schedule', 'backfill') OR (trigger = 'replay' AND contains(coalesce(work_key, ''), '@')
+            AND NOT contains(work_key, '/')) AS is_scheduled,
+        if(trigger = 'workflow' OR contains(work_key, '/'), hash(coalesce(work_key, id)) % 2147483647, 0)::INTEGER AS entry
+    FROM candidates
     WHERE list_contains($jobs, job_id) AND is_success AND id NOT IN (SELECT execution_id FROM injections)
         AND ($until::BIGINT IS NULL OR scheduled_time <= make_timestamp($until))
 ),
@@ -17,7 +28,8 @@ measured AS (
 )
 SELECT
     job_id, metric, is_scheduled, is_repeat, arg_min(id, at_us) AS id, min(at_us) AS at_us, avg(value) AS duration_ms,
-    max(job_version) AS job_version, 0.0 AS lateness_ms, false AS failed, 1 AS attempts, false AS follows_experiment
+    min(entry) AS entry, max(job_version) AS job_version, 0.0 AS lateness_ms, false AS failed, 1 AS attempts,
+    false AS follows_experiment
 FROM measured
 WHERE value IS NOT NULL AND ($metric::VARCHAR IS NULL OR metric = $metric)
 GROUP BY job_id, metric, is_scheduled, is_repeat, if($by_hour, (at_us // 3600000000)::VARCHAR, id)

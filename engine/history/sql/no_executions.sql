@@ -9,5 +9,5 @@ SELECT
     NULL::TIMESTAMP AS completed_at, NULL::INTEGER AS fires,
     NULL::INTEGER AS status_code, NULL::VARCHAR AS failure_cause, NULL::VARCHAR AS cause_line,
     NULL::DOUBLE AS cpu_ms, NULL::BIGINT AS peak_memory_bytes, NULL::JSON AS warnings,
-    NULL::VARCHAR AS run_outcome, NULL::VARCHAR AS reason_code
+    NULL::VARCHAR AS run_outcome, NULL::VARCHAR AS reason_code, NULL::VARCHAR AS work_key
 WHERE false

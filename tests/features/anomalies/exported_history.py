@@ -45,6 +45,7 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "cause_line": columns.get("error", ""),
         "run_outcome": None,
         "reason_code": None,
+        "work_key": "",
         "cpu_ms": None,
         "peak_memory_bytes": None,
     } | columns

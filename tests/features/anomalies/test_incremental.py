@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 import pyarrow.compute as pc
 import pytest
+from msgspec.structs import replace
 
 from analytics.anomaly_detection import runs_needed, watch
 from analytics.anomaly_groups import by_job
@@ -21,11 +22,12 @@ from app.features.anomalies import run_cache
 from app.features.anomalies.analyst_worker import AnomalyScanner
 from app.features.anomalies.queries import RunReader
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
-from engine.core.clock import HOUR_US, SECOND_US
+from engine.core.clock import DAY_US, HOUR_US, SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.history.export.manifest import live_paths
 from engine.history.export.reader import SegmentReader
 from engine.model.finding import Finding
+from engine.model.jobs.job import MetricGoal
 from tests.features.anomalies.exported_history import ExportedHistory, Row, run_row
 from tests.kit.runs import MONDAY_US
 
@@ -194,8 +196,52 @@ def test_a_rerun_replaces_the_metrics_of_its_fire_time(tmp_path: Path) -> None:
         return list(scanner.round(AnomalyRequest(runs[-1]["scheduled_time"], DIRECTORY)))
 
     assert report(range(60), 1200.0) == []
-    [anomaly] = report([30], 0.0, trigger="replay", id="exe_empty")
+    [anomaly] = report([30], 0.0, trigger="replay", id="exe_empty", work_key="calm@30")
     assert (anomaly.execution_id, anomaly.state) == ("exe_empty", "open")
     history.record([anomaly])
     [ended] = report([30], 1200.0, trigger="backfill", id="exe_repair")
     assert (ended.id, ended.state) == (anomaly.id, "resolved")
+
+
+def scan_metric(tmp_path, values, goal):
+    """Export runs that report `auc`, each as its day, its value and its columns, and scan them."""
+    history = ExportedHistory(tmp_path)
+    runs = [
+        run_row("calm", MONDAY_US + day * DAY_US, id=f"exe_{number}", **columns)
+        | {"completed_at": MONDAY_US + 9 * DAY_US + number}
+        for number, (day, _, columns) in enumerate(values)
+    ]
+    history.export("executions", runs)
+    history.index -= 1  # a run and its metrics come from one log entry
+    metrics = [
+        run | {"execution_id": run["id"], "name": "auc", "value": value}
+        for run, (_, value, _) in zip(runs, values, strict=True)
+        if value is not None
+    ]
+    history.export("run_metrics", metrics)
+    directory = replace(DIRECTORY, goals={"calm": (goal,)})
+    found = AnomalyScanner(tmp_path).round(AnomalyRequest(MONDAY_US + 2 * DAY_US, directory))
+    return [(each.execution_id, each.value) for each in found if each.metric == "auc"]
+
+
+def step(day, entry=""):
+    return {"trigger": "workflow", "work_key": f"flow@{day}/fit{entry}"}
+
+
+FAILED, REPAIRED = {"status": "failed"}, {"trigger": "replay", "work_key": "calm@1"}
+
+
+@pytest.mark.parametrize(
+    ("values", "expected"),
+    [
+        ([(0, 0.9, {}), (1, None, FAILED), (1, 0.5, REPAIRED)], [("exe_2", 0.5)]),
+        ([(0, 0.9, {"trigger": "backfill"}), (1, 0.5, {"trigger": "backfill"})], [("exe_1", 0.5)]),
+        ([(1, 0.9, step(1)), (1, 0.5, step(1))], [("exe_1", 0.5)]),
+        ([(1, 0.5, step(1)), (1, 0.9, step(1))], []),
+        ([(1, 0.7, step(1, "/a")), (1, 1.0, step(1, "/b"))], [("exe_0", 0.7)]),
+        ([(1, 0.7, step(1, "/a")), (1, 1.0, step(1, "/b")), (1, 0.9, step(1, "/a"))], []),
+    ],
+    ids=["failed night", "backfill", "worse step", "better step", "one entry", "repaired entry"],
+)
+def test_a_bound_applies_to_the_latest_value_of_all_work(tmp_path, values, expected):
+    assert scan_metric(tmp_path, values, MetricGoal(name="auc", at_least=0.8)) == expected

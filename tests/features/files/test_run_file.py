@@ -127,6 +127,14 @@ def test_one_day_s_text_does_not_change_the_type_of_the_others(sandbox, store):
     assert query(sandbox, files[3:]).rows == []
 
 
+@pytest.mark.parametrize("code", ["007", "12E3"])
+def test_one_day_s_code_makes_its_column_text_on_all_days(sandbox, store, code):
+    days = ("sku,n\n1,1\n", "sku,n\n2,1\n", f"sku,n\n{code},1\nA7,1\n")
+    files = [store(text, day=f"2027-01-0{day}") for day, text in enumerate(days, 1)]
+    rows = query(sandbox, files, "SELECT sku FROM run_file('sales', 't')").rows
+    assert {sku for (sku,) in rows} == {"1", "2", code, "A7"}
+
+
 def test_the_folders_of_a_partitioned_table_are_columns(sandbox, store):
     file = store(parquet(a=[1]), "t.parquet")
     labels = {"run_date": "2027-01-01", "region": "New York/NY"}

@@ -129,6 +129,18 @@ def test_a_number_is_a_metric(tmp_path):
     assert (load(tmp_path), visible(tmp_path)) == (28, [])
 
 
+def test_a_key_becomes_a_valid_name_of_a_metric(tmp_path):
+    value = {"F1 score": 0.5, "rmse (test)": 2}
+    assert save(value, "step", tmp_path) == {"F1_score": 0.5, "rmse_test": 2}
+    assert load(tmp_path) == value
+
+
+def test_the_labels_of_a_table_become_a_list(tmp_path):
+    shops = pd.DataFrame({"shop": ["a", "b", "a"]})
+    save([shops.columns, shops["shop"].unique(), shops["shop"].to_numpy()], "step", tmp_path)
+    assert load(tmp_path) == [["shop"], ["a", "b"], ["a", "b", "a"]]
+
+
 class Split(NamedTuple):
     train: int
 

@@ -2,7 +2,7 @@
 
 import re
 
-from pages.jobs.metric_charts import Series, current_values
+from pages.jobs.metric_charts import Series, current_values, series_of
 from tests.kit.cluster import ROOT
 
 
@@ -50,3 +50,20 @@ async def test_the_manuals_query_returns_each_days_current_value(pipeline):
     pipeline.api_node.export()
     rows = (await pipeline.call("sql", {"sql": query}))["rows"]
     assert rows == [["2027-03-11", 7], ["2027-03-12", 7], ["2027-03-13", 0]]
+
+
+def test_a_fan_out_is_charted_as_the_mean_of_its_latest_entries():
+    newest_first = [
+        ("12", "a", 30),
+        ("12", "b", 10),
+        ("12", "a", 0),
+        ("11", "b", 4),
+        ("11", "a", 2),
+    ]
+    latest = [
+        {"scheduled_time": day, "step_work": f"{day}/{entry}", "value": value}
+        for day, entry, value in newest_first
+    ]
+    series = series_of({"name": "rows", "count": 5, "latest": latest})
+    assert [value["value"] for value in series.values] == [20, 3]
+    assert "mean" in series.title
