@@ -240,7 +240,9 @@ def _storage(status: types.ClusterStatus, zone: str) -> Iterator[Element]:
     history = status["history"]
     size = f"{history['rows']:,} rows"
     if history.get("oldest"):
-        size += f" since {clock(history['oldest'], zone)}, in {history['bytes'] / 1e6:,.0f} MB"
+        size += (
+            f", written since {clock(history['oldest'], zone)}, in {history['bytes'] / 1e6:,.0f} MB"
+        )
     is_behind = history["lag_entries"] > HISTORY_LAG_MAX
     lag = f"{history['lag_entries']:,} log entries behind" if history["lag_entries"] else ""
     yield parts.line(

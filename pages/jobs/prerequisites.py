@@ -50,7 +50,7 @@ def missing_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisi
     if kind == "command" and mode not in node["command_modes"]:
         return Prerequisite(
             f"This node does not allow commands in mode `{mode}`, so every run will fail.",
-            "Choose a worker's host under **Where**, or "
+            "Choose a worker's host under **Run commands on**, or "
             f"start the console with `make run COMMANDS={mode}` or "
             f"`chronos console --commands {mode}`. In a cluster, restart every node with:",
             f"CHRONOS_DISPATCHER__COMMANDS__MODES={','.join([*node['command_modes'], mode])}",

@@ -11,6 +11,7 @@ from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
 from app.console.widgets.run_inputs import changed_inputs
+from pages.workflows.prerequisites import show_missing_prerequisites
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -31,6 +32,7 @@ def resume_button(console: Console, workflow: types.Workflow, run: types.Workflo
     label = "Resume from failed step" if has_failed_step else "Resume run"
     with st.popover(label, type="primary"):
         st.markdown(f"The new run uses the current version of the workflow, **version {version}**.")
+        show_missing_prerequisites(console, workflow, is_folded=True)
         inputs = changed_inputs(workflow, key=identity, earlier=run["inputs"])
         request: types.Restart = {"inputs": inputs, "repeat_changed": True}
         risks = _preview(console, run, request)

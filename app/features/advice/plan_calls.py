@@ -82,18 +82,23 @@ def reversal_warning(night: types.PlannedNight) -> str:
 
 
 def start_change(move: types.NightMove) -> str:
-    """Return a move's old and new time of day, or "" if a schedule does not have exactly one.
+    """Return a move's old and new times of day, or "" if a schedule does not list them.
 
     >>> start_change({"current": "0 1 * * *", "schedule": "55 1 * * 1-5"})
     '01:00 → 01:55'
     >>> start_change({"current": "0 1,13 * * *", "schedule": "5 1,13 * * *"})
+    '01:00, 13:00 → 01:05, 13:05'
+    >>> start_change({"current": "0 */2 * * *", "schedule": "5 */2 * * *"})
     ''
     """
     times = []
     for fields in (move["current"].split(), move["schedule"].split()):
-        if not (len(fields) == _CRON_FIELDS and fields[0].isdecimal() and fields[1].isdecimal()):
+        if len(fields) != _CRON_FIELDS:
             return ""
-        times.append(f"{int(fields[1]):02}:{int(fields[0]):02}")
+        minute, hours = fields[0], fields[1].split(",")
+        if not all(number.isdecimal() for number in (minute, *hours)):
+            return ""
+        times.append(", ".join(f"{int(hour):02}:{int(minute):02}" for hour in hours))
     return " → ".join(times)
 
 

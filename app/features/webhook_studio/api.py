@@ -433,7 +433,9 @@ async def _find_capture(
     try:
         if identity == LATEST:
             newest = (await studio.latest(request_bin, 1)).captures
-            identity = newest[0].id if newest else "none"
+            if not newest:
+                raise not_found("capture", identity, "the bin has not received a request yet")
+            identity = newest[0].id
         captured = await studio.get_capture(request_bin, identity)
     except httpx.HTTPError:
         raise NotReady("the node that stores this captured request is not responding") from None

@@ -90,7 +90,9 @@ name: company-failures
 namespace: demo-data
 "on": [failed, missed]
 jobs: [demo-shop/*, demo-data/*, demo-finance/*]
+namespaces: [demo-shop, demo-data, demo-finance]
 channels: [on-call]
+runbook: https://wiki.example.com/on-call
 ---
 kind: subscription
 name: status-page
