@@ -52,12 +52,14 @@ PREVIOUS: Final = "previous"
 """Folder with the data that a node had before it joined a cluster again."""
 FROM_ARCHIVE: Final = "raft/from-archive"
 """File that exists while a node's data is nothing but the contents of a backup archive."""
+RUN_RESULTS: Final = (RUN_LOGS, "run-files", "work")
+"""The folders of runs' logs, files and working directories. They are large, and in no backup."""
 NOT_REPLACED: Final = (
     LOCK,
     KEYS,
     STAGING,
     PREVIOUS,
-    RUN_LOGS,
+    *RUN_RESULTS,
     generated.FOLDER,
     ".config",
     "lost+found",
@@ -83,7 +85,8 @@ NODE_FILE_PATTERNS: Final = (
     "depots.json",
     "moving",
     "search",
-    RUN_LOGS,
+    "code",
+    *RUN_RESULTS,
     PREVIOUS,
     generated.FOLDER,
     AUDIT_ALARM,
@@ -131,7 +134,7 @@ def restrict_permissions(data_dir: Path) -> None:
     within = [
         inner
         for path in node_files
-        if path.is_dir() and path.name != RUN_LOGS
+        if path.is_dir() and path.name not in RUN_RESULTS
         for inner in path.rglob("*")
     ]
     for path in (*([data_dir] if len(node_files) == len(entries) else []), *node_files, *within):
@@ -226,12 +229,14 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
         lock_data_dir(data_dir),
         # The archive is private because it contains job secrets.
         open_atomically(archive, temporary=partial, fsync=True, private=True) as file,
-        tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar,
+        tarfile.open(fileobj=file, mode="w:gz", compresslevel=1, dereference=True) as tar,
     ):
-        for path in sorted(data_dir.rglob("*")):
+        included = [
+            top for top in data_dir.iterdir() if top.name not in (*NOT_REPLACED, ADMIN_PASSWORD)
+        ]
+        for path in sorted(path for top in included for path in (top, *top.rglob("*"))):
             name = str(path.relative_to(data_dir))
-            is_left_out = name.partition("/")[0] in (*NOT_REPLACED, ADMIN_PASSWORD)
-            if path.is_file() and not is_left_out:
+            if path.is_file():
                 digests[name] = sha256_of(path)
                 tar.add(path, name)
         manifest = {"format": FORMAT, "version": version, "files": digests}
@@ -299,10 +304,10 @@ def replacing_data_dir(data_dir: Path, *, replace: bool) -> Iterator[Path]:
 
 
 def set_aside(data_dir: Path, *, keep: Collection[str] = ()) -> Path:
-    """Move a stopped node's files, except `keep` and logs, to a new subfolder, and return it."""
+    """Move a stopped node's files, except `keep` and runs' results, to a subfolder; return it."""
     (data_dir / PREVIOUS).mkdir(mode=0o700, exist_ok=True)
     folder = Path(tempfile.mkdtemp(prefix="data-", dir=data_dir / PREVIOUS))
-    patterns = set(NODE_FILE_PATTERNS) - {LOCK, PREVIOUS, RUN_LOGS, "*.log", *keep}
+    patterns = set(NODE_FILE_PATTERNS) - {LOCK, PREVIOUS, *RUN_RESULTS, "*.log", *keep}
     # The log goes last, so that a node cannot start as empty after an interruption.
     for pattern in sorted(patterns, key=lambda name: name == "raft"):
         for path in data_dir.glob(pattern):

@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final, NamedTuple
 
+import structlog
 from msgspec import structs
 
 from app.features.backups.later_runs import LaterRuns
 from app.features.backups.lineage import select_chains, writer_of
-from app.features.backups.pieces import Chain, Module, RestorePlan
+from app.features.backups.pieces import Chain, Module, PackedCode, RestorePlan
 from app.features.backups.reading import entries, load, load_rows
 from app.features.backups.storage import Storage
 from app.features.plugins.catalog import modules_of
@@ -31,6 +32,9 @@ from engine.state.messages import Command, Rejected
 from engine.state.messages.backups import SkipLaterRuns
 from engine.state.messages.regions import NoteRegister
 from engine.state.messages.resources import ApplyResources
+from engine.state.view import View
+
+log = structlog.get_logger(__name__)
 
 HISTORY_TIMEOUT_S: Final = 3_600.0
 HISTORY_LAG_MAX: Final = 50_000
@@ -108,6 +112,7 @@ def restore(
             history.forget(erased)  # the backed-up rows may predate the erasure
         _put_modules(storage, chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
         _put_code(storage, chain, data_dir)
+        _warn_about_missing_code(replica.view, chain)
         write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())
         write_membership(data_dir / "raft", StoredMembership(identity))
     finally:
@@ -133,6 +138,13 @@ def _put_code(storage: Storage, chain: Chain, data_dir: Path) -> None:
         with storage.local(name) as path, path.open("rb") as file:
             if store.add(Area.CODE, code.namespace, chunks_of(file)).digest != code.digest:
                 raise CorruptData(f"the backup file {name} is damaged")
+
+
+def _warn_about_missing_code(view: View, chain: Chain) -> None:
+    for job in view.jobs():
+        if job.spec.code and PackedCode(job.namespace, job.spec.code.digest) not in chain.code:
+            name = f"{job.namespace}/{job.name}"
+            log.warning("the backup lacks the code of a job; apply that job again", job=name)
 
 
 def _detach_from_regions(replica: Replica, reached: RestoredPosition) -> RestoredPosition:
