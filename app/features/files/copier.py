@@ -32,6 +32,10 @@ SILENCE_S: Final = 5.0
 """How long a node may be silent before the next one is tried."""
 COPY_S: Final = 900.0
 CODE_COPY_S: Final = 45.0
+_REMEDIES: Final = {
+    Area.CODE: "apply the job again",
+    Area.FILES: "repeat the run that wrote it, with chronosctl job run JOB --date DAY",
+}
 
 
 class ContentGone(ChronosError):
@@ -72,7 +76,7 @@ class ContentCopier:
                 failures.append(f"{member.node}: {str(error) or type(error).__name__}")
         if failures:
             raise NotReady(f"it could not be fetched from another node ({'; '.join(failures)})")
-        raise ContentGone("no node has it any more")
+        raise ContentGone(f"no node has it any more; {_REMEDIES[content.area]}")
 
     async def _download(self, url: str, content: ContentId) -> bool:
         path, tokens = "/".join((PATH, *content)), self._node.peer_tokens

@@ -3,21 +3,30 @@
 from __future__ import annotations
 
 import heapq
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from operator import itemgetter
 from typing import Final
 
 import structlog
 
-from app.features.files.references import code_of_runs, current_code, require_history, runs_with
+from app.features.files.references import (
+    code_of_runs,
+    current_code,
+    files_since,
+    latest_success_starts,
+    require_history,
+    runs_with,
+)
 from app.features.logs.recorded_runs import held_runs_among
 from app.node.context import NodeContext
-from engine.core.clock import FOREVER_US, MINUTE_US
-from engine.core.ids import Instant
-from engine.files.store import Area, Entry
+from engine.core.clock import MINUTE_US
+from engine.core.ids import Instant, JobId
+from engine.files.store import Area, ContentId, Entry
 from engine.logs.space import NOTHING, Space
 from engine.logs.store import LogId
+from engine.model.workflows.workflow import jobs_run_by
 from engine.state.rules.audit import HOLD
+from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
@@ -49,12 +58,11 @@ def delete_oldest_content(node: NodeContext) -> None:
 
 
 def _deletable(node: NodeContext) -> Iterator[Entry]:
-    """Yield the content that no job, legal hold or open work needs, oldest first."""
+    """Yield the content that no job, legal hold or dependent work needs, oldest first."""
     require_history(node)
     view = node.view
-    needed = current_code(view) | code_of_runs(node.history)
+    needed = current_code(view) | code_of_runs(node.history) | _files_still_to_be_read(node)
     before_us = node.dispatch.logs.clock.now_us() - NEW_US
-    needed_since = _needed_by_open_work(node)
     for page in node.dispatch.contents.pages():
         if view.resources(HOLD):
             runs = runs_with(node.history, [each.id for each in page if each.id.area is Area.FILES])
@@ -65,19 +73,32 @@ def _deletable(node: NodeContext) -> Iterator[Entry]:
         for entry in page:
             # A file is stored before its run is in the history, so a new one only seems unused.
             awaits_reference = entry.used_us >= before_us and entry.id not in recorded
-            may_be_read = entry.used_us >= needed_since.get(entry.id.namespace, FOREVER_US)
-            if not (awaits_reference or may_be_read or entry.id in needed):
+            if not (awaits_reference or entry.id in needed):
                 yield entry
 
 
-def _needed_by_open_work(node: NodeContext) -> dict[str, Instant]:
-    """Return, by namespace, the time from which open runs may still read the files of others."""
-    since: dict[str, Instant] = {}
-    for run in node.view.open_executions():
-        job = node.view.sent_by(run)
+def _files_still_to_be_read(node: NodeContext) -> set[ContentId]:
+    """Return the files that open runs may read, and each upstream job's latest results."""
+    view = node.view
+    readers = [job for job in view.jobs() if job.spec.reads_upstream_files]
+    upstream = {key for job in readers for key in _with_step_jobs(view, job.spec.depends_on)}
+    since = latest_success_starts(node.history, upstream)
+    for run in view.open_executions():
+        job = view.sent_by(run)
         if job and job.spec.reads_upstream_files:
             start_us = run.full_context.fire_us - job.dates.longest_us
-            namespaces = {name.partition("/")[0] for name in job.spec.depends_on}
-            for namespace in namespaces | ({job.namespace} if job.spec.is_workflow else set()):
-                since[namespace] = min(start_us, since.get(namespace, start_us))
-    return since
+            own_steps = [job.id] if job.spec.is_workflow else []
+            for key in _with_step_jobs(view, [*job.spec.depends_on, *own_steps]):
+                since[key] = min(start_us, since.get(key, start_us))
+    return files_since(node.history, since)
+
+
+def _with_step_jobs(view: View, refs: Iterable[str]) -> set[JobId]:
+    """Return the IDs of some jobs, and of the jobs that their steps run, at any depth."""
+    found, pending = set[JobId](), [*refs]
+    while pending:
+        job = view.job(pending.pop())
+        if job and job.id not in found:
+            found.add(job.id)
+            pending += jobs_run_by(job.spec)
+    return found

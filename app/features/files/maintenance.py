@@ -112,3 +112,5 @@ class Maintenance:
                         spare_bytes -= size
             values |= {"index": rows[-1][0], "position": rows[-1][1]}
         await asyncio.to_thread(logs.archive.set_note, _COMPARED, upto)
+        if not after:  # the node is new, and its operator waits for this line
+            log.info("files fetched from another node")

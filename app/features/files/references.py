@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from app.node.context import NodeContext
 from engine.core.errors import NotReady
-from engine.core.ids import ExecutionId
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.files.store import Area, ContentId
 from engine.history.readable import Readable, fetch_all
 from engine.model.jobs.job import Job
@@ -26,6 +26,18 @@ SEMI JOIN executions AS e ON e.job_id = v.job_id AND e.job_version = v.version
 _RUNS_WITH_FILES: Final = """
 SELECT DISTINCT namespace, digest, execution_id FROM run_files
 WHERE digest IN (SELECT unnest(string_split($digests, ',')))
+"""
+_LATEST_SUCCESS_STARTS: Final = """
+SELECT job_id, epoch_us(max(started_at)) FROM executions
+WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND status = 'success' AND started_at IS NOT NULL
+    AND coalesce(reason_code, '') NOT IN ('marked_done', 'marked_wrong')
+GROUP BY job_id
+"""
+_FILES_SINCE: Final = """
+SELECT DISTINCT namespace, digest FROM run_files
+JOIN (SELECT unnest($jobs::VARCHAR[]) AS job, unnest($times::BIGINT[]) AS since_us)
+    ON job = split_part(job_id, '.', 1)
+WHERE digest IS NOT NULL AND epoch_us(recorded_at) >= since_us
 """
 
 
@@ -79,3 +91,15 @@ def runs_with(
     for namespace, digest, run in fetch_all(history, _RUNS_WITH_FILES, {"digests": digests}):
         runs[ContentId(Area.FILES, namespace, digest)].append(run)
     return dict(runs)
+
+
+def latest_success_starts(history: Readable, jobs: Collection[JobId]) -> dict[JobId, Instant]:
+    """Return when the latest successful run of each of some jobs started."""
+    return dict(fetch_all(history, _LATEST_SUCCESS_STARTS, {"jobs": [*jobs]})) if jobs else {}
+
+
+def files_since(history: Readable, since: Mapping[JobId, Instant]) -> set[ContentId]:
+    """Return the files that each of some jobs and its inline steps have stored since a time."""
+    values = {"jobs": [*since], "times": [*since.values()]}
+    rows = fetch_all(history, _FILES_SINCE, values) if since else []
+    return {ContentId(Area.FILES, *row) for row in rows}

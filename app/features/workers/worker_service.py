@@ -293,6 +293,9 @@ class WorkerService:
         if worker.version in VERSIONS_WITHOUT_FILES and (order.code or needs_files):
             reason = f"it needs code or files; upgrade the worker {name}"
             raise Unsendable(reason, is_final=True)
+        if worker.version in VERSIONS_WITHOUT_FILES and job.spec.covers:
+            reason = f"it needs the date of its period; upgrade the worker {name}"
+            raise Unsendable(reason, is_final=True)
         return order
 
     def _unsendable(self, execution: Execution, error: ChronosError) -> AttemptResult:

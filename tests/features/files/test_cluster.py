@@ -410,6 +410,28 @@ def test_files_are_deleted_oldest_first_but_code_and_held_files_stay(tmp_path):
         project.succeed("daily")
 
 
+def test_waiting_work_and_dependents_protect_only_the_files_that_they_read(tmp_path):
+    limit = {"history": {"logs": {"disk_max": "5MiB"}}}
+    with nodes_with_commands(tmp_path / "node", 1, **limit) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        project.write({"main.sh": ""})
+        small, large = (f'head -c {n} /dev/urandom > "$CHRONOS_FILES/data"' for n in (9, 1_400_000))
+        reader = job("report", SHOW_UPSTREAM, dependencies=["extract"], schedule=None)
+        waiting = workflow("waiting", "write>wait", write=small, wait="sleep 600")
+        project.apply(job("extract", small), reader, waiting, job("other", large))
+        result = project.succeed("extract")
+        project.ctl("job", "run", "waiting")
+        step = wait_for(lambda: [*project.node.data_dir.glob("run-files/stored/*/*")][1:])
+        others = [project.succeed("other") for _ in range(4)]
+
+        def is_kept(run):
+            return not project.try_ctl("run", "files", run["id"], "data").exit_code
+
+        wait_for(lambda: not is_kept(others[0]))
+        assert is_kept(result)
+        assert all(path.exists() for path in step)
+
+
 @pytest.mark.external
 def test_a_pandas_project_and_a_notebook_run_on_empty_workers_and_after_a_restore(tmp_path):
     """This downloads pandas and Jupyter."""
