@@ -6,14 +6,16 @@ import json
 import re
 from typing import Final
 
+_DATE_NAME: Final = "(?:day|period_start|period_end)"
 _FIXED_DAY: Final = re.compile(
-    r"^day\s*(?::[^=\n]*)?=(?!=)(?!.*(?:\bday\b|CHRONOS_)).*(?:\b20\d\d|today\b|now\().*",
+    rf"^{_DATE_NAME}\s*(?::[^=\n]*)?=(?!=)(?!.*(?:\b{_DATE_NAME}\b|CHRONOS_))"
+    r".*(?:\b20\d\d|today\b|now\().*",
     re.MULTILINE,
 )
 
 
 def overwriting_line(notebook: bytes) -> str:
-    """Return the line that sets `day` to a date of its own after papermill has set it, or "".
+    """Return the line that gives a date of the run its own value after papermill has set it, or "".
 
     Papermill sets it after the first cell with the tag `parameters`, or else before all cells.
     """

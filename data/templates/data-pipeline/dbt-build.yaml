@@ -78,6 +78,16 @@ job:
         if passes_dates; then options+=(--vars="$(dates_as_json)"); fi
         if [ -n "$TARGET" ]; then options+=(--target="$TARGET"); fi
 
+        # By default, dbt chooses the batches of a microbatch model by the clock.
+        if [ -n "${CHRONOS_PERIOD_START:-}" ] && [ -z "${DBT_EVENT_TIME_START:-}" ]; then
+          start=$(date -d "$CHRONOS_PERIOD_START" +%s) end=$(date -d "$CHRONOS_PERIOD_END" +%s)
+          has_later_period_ended=$(($(date +%s) >= end + (end - start)))
+          if ((has_later_period_ended)); then
+            DBT_EVENT_TIME_START=$(date -u -d "@$start" +%FT%T) DBT_EVENT_TIME_END=$(date -u -d "@$end" +%FT%T)
+            export DBT_EVENT_TIME_START DBT_EVENT_TIME_END
+          fi
+        fi
+
         is_in_code() { [[ $PROJECT != /* ]]; }
         declares_packages() { [ -e packages.yml ] || [ -e dependencies.yml ]; }
         if is_in_code && declares_packages && [ ! -d dbt_packages ]; then "$DBT" deps "${options[@]}"; fi
@@ -112,7 +122,7 @@ job:
           warn "The results of models and tests were not stored. That needs python3, and run_results.json in dbt's target path."
         fi
         if grep -q 'The selection criterion .* does not match any' "$output"; then
-          echo "Part of the selection matches nothing. Check it with dbt list." >&2
+          echo "Error: part of the selection matches nothing. Check it with dbt list." >&2
           exit 1
         fi
         exit "$status"

@@ -78,7 +78,15 @@ job:
         # The kernel that a notebook names exists on its author's machine, not in the locked environment.
         if [[ $NOTEBOOK != /* ]]; then options+=(--kernel=python3); fi
         parameters=()
-        if passes_dates; then parameters+=(--parameters_yaml="$(dates_as_json)"); fi
+        if passes_dates; then
+          parameters+=(--parameters_yaml="$(dates_as_json)")
+          # Without a tagged cell, papermill sets the dates first, and the notebook's own line wins.
+          fixed_date='(^ *|: *)"(day|period_start|period_end) *= *[^=]*(20[0-9][0-9]-|today|now\()'
+          if ! grep -qE '"parameters" *(,|\]|$)' "$notebook" && line=$(grep -m 1 -oE "$fixed_date" "$notebook"); then
+            echo "Error: the notebook would ignore the run's date, because of the line ${line#*\"}. Give its cell the tag parameters." >&2
+            exit 1
+          fi
+        fi
         if [ -n "$PARAMETERS" ]; then
           parameters+=(--parameters_yaml="$PARAMETERS")
           # Any other error is reported by the real run below.

@@ -69,7 +69,7 @@ _HARMLESS: Final = re.compile(
     r"|\b(?:INFO|DEBUG|TRACE|NOTICE|WARN|WARNING)\b|\w+Warning: "
     r"|(?i:\b(?:warning|note|hint|detail): |level\"?[=:] ?\"?(?:info|debug|warn)"
     r"|\bretrying\b|will retry|\bignor(?:ed|ing)\b|\bskipping\b|\bcontinuing\b|falling back"
-    r"|using (?:the )?default|\boptional\b)"
+    r"|unable to do partial parsing|using (?:the )?default|\boptional\b)"
 )
 _NO_ERRORS: Final = re.compile(
     r"\b(?:0|no|zero|without) (?:errors?|fail\w+|invalid|missing|corrupt\w*|rejected|expired)\b"

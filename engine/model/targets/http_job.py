@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import Annotated, ClassVar, Final, Self
 
-from pydantic import AfterValidator, Field, field_validator, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, field_validator, model_validator
 
 from engine.core import limits
 from engine.model.credentials.redaction import is_secret_reference
@@ -53,6 +53,11 @@ States = Annotated[
 ]
 
 
+def _as_json(body: object) -> object:
+    """Accept a body that is written as a mapping, as it is in a template."""
+    return json.dumps(body, ensure_ascii=False, default=str) if isinstance(body, dict) else body
+
+
 @protocol(HTTP_JOB)
 class HttpJob(Server):
     """Options for submitting a job to an HTTP API, and for following it until it has ended."""
@@ -62,7 +67,7 @@ class HttpJob(Server):
 
     submit: Annotated[RequestLine, Field(min_length=1)]
     """The method and path that start the remote job, such as POST /jobs."""
-    body: Annotated[str, Field(max_length=limits.PAYLOAD.maximum)] = ""
+    body: Annotated[str, Field(max_length=limits.PAYLOAD.maximum), BeforeValidator(_as_json)] = ""
     """The body of that request. The body, the path or a header must pass {submission_id} as the
     remote job's ID or as an idempotency key."""
     id_field: FieldPath = ""

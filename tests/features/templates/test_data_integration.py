@@ -119,6 +119,16 @@ def test_a_notebook_gets_its_period_and_is_stored_even_if_it_fails(project):
     assert printed(project.files(run)["daily sales.ipynb"]) == [DAY, *PERIOD]
 
 
+def test_a_notebook_on_the_machine_may_not_overwrite_its_period(project):
+    untagged = json.loads(notebook("period_start = '2020-01-01'", "print(period_start)"))
+    untagged["cells"][0]["metadata"] = {}
+    project.write({"in.ipynb": json.dumps(untagged)})
+    values = {"notebook": project.folder / "in.ipynb", "covers": "previous-day"}
+    values["papermill"] = data_tools.programs() / "papermill"
+    run = InstalledJob(project.node, "data-pipeline/jupyter-notebook", **values).run()
+    assert "would ignore the run's date" in run["cause_line"]
+
+
 def test_a_notebook_without_code_or_covers_keeps_its_own_day(project):
     project.write({"in.ipynb": notebook("day = 'monday'", "print(day)")})
     values = {"notebook": project.folder / "in.ipynb", "output": project.folder / "out.ipynb"}
@@ -184,6 +194,20 @@ def test_dbt_runs_from_its_code_and_stores_each_result(project, pg):
         ["prices", "seed", "success", 3, None],
         ["unique_orders_id", "test", "pass", None, 0],
     ]
+
+
+def test_a_past_day_builds_its_own_batch_of_a_microbatch_model(project, pg):
+    config = "materialized='incremental', incremental_strategy='microbatch', unique_key='at'"
+    config += f", event_time='at', batch_size='day', begin='{DAY}'"
+    days = f"generate_series('{DAY}'::timestamptz - interval '3 days', now(), '1 day') AS at"
+    models = {
+        "requirements.txt": SHOP["requirements.txt"],
+        "models/events.sql": "{{ config(event_time='at') }} select at from " + days,
+        "models/daily.sql": "{{ config(" + config + ") }} select at from {{ ref('events') }}",
+    }
+    project.write(dbt_project(pg, "batches") | models)
+    run_day(project, install_with_code(project, "data-pipeline/dbt-build", password=SECRET))
+    assert pg.sql("SELECT at::date FROM batches.daily", "postgres") == DAY
 
 
 def test_a_failure_of_dbt_names_its_model_or_test(project, pg):

@@ -236,6 +236,7 @@ class Submission(RemoteWork):
             return reply
         self.has_failed_by_itself = self._log.size > 0
         message = self._status_text(options.message_field).strip().partition("\n")[0]
+        message = message.partition(", last available logs")[0]  # Ray appends its log
         error = ": ".join(filter(None, (f"the remote job ended as {result}", message)))
         raise Refusal(redact(error, self._secrets)[:REASON_CHARS_MAX], reply)
 
