@@ -214,3 +214,14 @@ async def test_a_conditional_service_is_imported_once_its_condition_holds(
     await asyncio.wait_for(asyncio.gather(*features_of_node.start_leader_services()), PATIENCE_S)
     assert checks == [False] * 3
     assert started.is_set()
+
+
+def test_no_two_features_have_the_same_route():
+    declared = Counter(
+        (method, route.path)
+        for feature in FEATURES.values()
+        for routes in feature.routes
+        for route in flatten(feature.resolve(routes.ref))
+        for method in getattr(route, "methods", None) or ()
+    )
+    assert [route for route, count in declared.items() if count > 1] == []
