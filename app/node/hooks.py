@@ -19,6 +19,7 @@ from engine.dispatch.dispatcher import MakeDispatcher
 from engine.dispatch.hooks import DispatchHooks, NoHooks
 from engine.dispatch.protocols.command import ClusterFiles
 from engine.history.readable import Readable
+from engine.logs.eviction import FindProtected
 from engine.model.jobs.code import Code
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import ValidatedResource
@@ -59,7 +60,7 @@ class NodeHooks:
         self.template_form: Callable[[Job], Document | None] = lambda _: None
         self.store_code: StoreCode = refuse_code
         self.cluster_files: Callable[[], ClusterFiles | None] = lambda: None
-        self.make_room: Callable[[], None] = lambda: None
+        self.make_room: Callable[[FindProtected], None] = lambda _: None
         self.resource_checks: list[Confirm] = []
         self.hold_checks: list[CheckHolds] = []
         self.resource_fields: dict[str, Callable[[Sequence[Resource]], Iterable[Document]]] = {}

@@ -1,13 +1,9 @@
-"""Deletes code and files when space is short, in one order of age with the logs."""
+"""Decides which code and files may be deleted when space is short."""
 
 from __future__ import annotations
 
-import heapq
 from collections.abc import Iterable, Iterator
-from operator import itemgetter
 from typing import Final
-
-import structlog
 
 from app.features.files.references import (
     code_of_runs,
@@ -20,45 +16,23 @@ from app.features.files.references import (
 from app.features.logs.recorded_runs import held_runs_among
 from app.node.context import NodeContext
 from engine.core.clock import MINUTE_US
-from engine.core.ids import Instant, JobId
+from engine.core.ids import JobId
 from engine.files.store import Area, ContentId, Entry
-from engine.logs.space import NOTHING, Space
 from engine.logs.store import LogId
 from engine.model.workflows.workflow import jobs_run_by
 from engine.state.rules.audit import HOLD
 from engine.state.view import View
 
-log = structlog.get_logger(__name__)
-
 NEW_US: Final = 10 * MINUTE_US
 """Content is stored before the job or the result that refers to it, so it is safe for this long."""
 
 
-def delete_oldest_content(node: NodeContext) -> None:
-    """Delete the content that is among the oldest of all. The logs among those are deleted next.
+def deletable_content(node: NodeContext) -> Iterator[Entry]:
+    """Yield the content that no job, legal hold or dependent work needs, oldest first.
 
     Raises:
         NotReady: the history is behind, so the node cannot tell what must stay.
     """
-    logs, chosen = node.dispatch.logs, list[Entry]()
-    shortage = logs.shortage()
-    of_logs = ((file.modified_us, file.space, None) for page in logs.pages() for file in page)
-    of_content = ((entry.used_us, entry.space, entry) for entry in _deletable(node))
-    candidates: Iterator[tuple[Instant, Space, Entry | None]]
-    candidates = iter(heapq.merge(of_logs, of_content, key=itemgetter(0)))
-    for _, space, entry in candidates:
-        if shortage == NOTHING:
-            break
-        shortage = shortage.minus(space)
-        if entry:
-            chosen.append(entry)
-    node.dispatch.contents.delete(chosen)
-    if chosen:
-        log.warning("oldest files deleted for lack of space", count=len(chosen))
-
-
-def _deletable(node: NodeContext) -> Iterator[Entry]:
-    """Yield the content that no job, legal hold or dependent work needs, oldest first."""
     require_history(node)
     view = node.view
     needed = current_code(view) | code_of_runs(node.history) | _files_still_to_be_read(node)

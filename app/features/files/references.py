@@ -11,6 +11,7 @@ from engine.core.errors import NotReady
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.files.store import Area, ContentId
 from engine.history.readable import Readable, fetch_all
+from engine.history.storage.sqlfiles import expand
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
@@ -28,9 +29,9 @@ SELECT DISTINCT namespace, digest, execution_id FROM run_files
 WHERE digest IN (SELECT unnest(string_split($digests, ',')))
 """
 _LATEST_SUCCESS_STARTS: Final = """
-SELECT job_id, epoch_us(max(started_at)) FROM executions
-WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND status = 'success' AND started_at IS NOT NULL
-    AND coalesce(reason_code, '') NOT IN ('marked_done', 'marked_wrong')
+SELECT job_id, epoch_us(max(started_at)) FROM {all_runs}
+WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND is_success AND started_at IS NOT NULL
+    AND reason_code IS DISTINCT FROM 'marked_done'
 GROUP BY job_id
 """
 _FILES_SINCE: Final = """
@@ -95,7 +96,8 @@ def runs_with(
 
 def latest_success_starts(history: Readable, jobs: Collection[JobId]) -> dict[JobId, Instant]:
     """Return when the latest successful run of each of some jobs started."""
-    return dict(fetch_all(history, _LATEST_SUCCESS_STARTS, {"jobs": [*jobs]})) if jobs else {}
+    query = expand(_LATEST_SUCCESS_STARTS)
+    return dict(fetch_all(history, query, {"jobs": [*jobs]})) if jobs else {}
 
 
 def files_since(history: Readable, since: Mapping[JobId, Instant]) -> set[ContentId]:

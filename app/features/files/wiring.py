@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from app.node.context import NodeContext
     from engine.dispatch.protocols.command import ClusterFiles
+    from engine.logs.eviction import FindProtected
     from engine.model.jobs.code import Code
 
 
@@ -21,11 +22,13 @@ def setup(node: NodeContext) -> None:
 
         return node.get(NodeFiles)
 
-    def make_room() -> None:
-        if node.dispatch.contents.is_in_use:
-            from app.features.files.eviction import delete_oldest_content
+    def make_room(find_protected: FindProtected) -> None:
+        logs, contents = node.dispatch.logs, node.dispatch.contents
+        if contents.is_in_use:
+            from app.features.files.eviction import deletable_content
+            from app.node.disk_space import delete_oldest_content
 
-            delete_oldest_content(node)
+            delete_oldest_content(logs, contents, deletable_content(node), find_protected)
 
     node.hooks.store_code = store_code
     node.hooks.cluster_files = cluster_files

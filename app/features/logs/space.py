@@ -64,7 +64,7 @@ class LogSpace:
             archive_logs(store, self._node.view)
             self._has_met_holds = False
             try:
-                self._node.hooks.make_room()
+                self._node.hooks.make_room(self._find_protected)
                 eviction = delete_oldest(store, store.shortage(), self._find_protected)
             except NotReady as error:
                 log.warning("no logs deleted for lack of space", reason=str(error))

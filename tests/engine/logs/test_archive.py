@@ -114,6 +114,13 @@ def test_pages_have_each_log_once_in_the_order_of_age(logs, monkeypatch, seed):
     assert [file.id for file in newest] == ordered[:-5:-1]
 
 
+def test_a_log_that_is_being_written_is_not_deleted(logs):
+    written, _ = (add(logs, number, b"text") for number in range(2))
+    logs.writing.add(written)
+    delete_oldest(logs, Space(size=GIB), lambda _: ())
+    assert ids(logs) == [written]
+
+
 def test_the_oldest_logs_go_first_and_only_files_free_inodes(logs):
     small, held, old, new = (add(logs, n, os.urandom(LARGE if n else 10)) for n in range(4))
     logs.archive_loose()

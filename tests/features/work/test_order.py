@@ -1,9 +1,11 @@
 """A repair finishes one day of a chain before the next, unless its options say otherwise."""
 
 from itertools import pairwise
+from types import SimpleNamespace
 
 import pytest
 
+from app.features.work import ordering
 from tests.kit.pipeline import TARGET, days
 
 
@@ -181,3 +183,25 @@ async def test_the_preview_warns_if_a_later_day_may_have_overwritten_what_it_nee
         pipeline.run_until(time)
         await pipeline.call("repairs?dry_run=true", {"jobs": ["extract"], "downstream": True})
         assert ("default/extract --date 2027-03-10 --which all" in pipeline.warnings) == warns
+
+
+def test_a_result_is_not_overwritten_before_another_job_has_read_it():
+    def item(job, day, hour, needs=()):
+        needed = [(name, (f"{name}{day}",)) for name in needs]
+        return SimpleNamespace(
+            work=f"{job}{day}", job_id=job, fire_us=day * 24 + hour, needs=needed
+        )
+
+    items = [
+        each
+        for day in (1, 2)
+        for each in (
+            item("orders", day, 1),
+            item("rates", day, 31),
+            item("report", day, 32, ("orders", "rates")),
+        )
+    ]
+    ancestors = {"orders": set(), "rates": set(), "report": {"orders", "rates"}}
+    blockers = ordering._blockers(items, ancestors, (), newest_first=False)
+    order = [each.work for each in ordering._depth_first(items, blockers, newest_first=False)]
+    assert order.index("report1") < order.index("orders2")

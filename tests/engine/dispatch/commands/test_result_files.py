@@ -92,3 +92,12 @@ def test_files_beyond_the_limits_are_withheld(tmp_path):
     assert withheld.keys() == {"0001", "1000"}
     assert limits.RUN_FILES_SIZE.amount in withheld["0001"]
     assert limits.RUN_FILES.amount in withheld["1000"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file to another user")
+def test_another_users_private_file_is_withheld(tmp_path):
+    for name, mode in (("private", 0o600), ("public", 0o644)):
+        (tmp_path / name).write_text("text")
+        (tmp_path / name).chmod(mode)
+        os.chown(tmp_path / name, 1, 1)
+    assert problems(tmp_path) == {"private": "it belongs to another user", "public": ""}
