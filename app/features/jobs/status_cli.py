@@ -112,7 +112,7 @@ def _name(job: Mapping[str, Any]) -> str:
     return f"{job['namespace']}/{job['name']}"
 
 
-def _out_of_date_lines(client: ApiClient, namespace: str) -> list[str]:
+def _out_of_date_lines(client: ApiClient, namespace: str | None) -> list[str]:
     """Point to work that is out of date, which leaves its jobs healthy."""
     try:
         outstanding = client.work.list(namespace=namespace, since="7d", outstanding=True)["work"]
