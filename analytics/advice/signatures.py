@@ -32,7 +32,7 @@ MILLISECOND_TIMESTAMP_DIGITS: Final = 13
 """Number of digits in a Unix timestamp in milliseconds."""
 
 
-class Reason(NamedTuple):
+class SignatureProblem(NamedTuple):
     """One problem with a webhook signature: a machine-readable cause, a description and a fix."""
 
     cause: str
@@ -47,7 +47,7 @@ class Diagnosis(NamedTuple):
     """
 
     is_signed: bool
-    reasons: tuple[Reason, ...] = ()
+    reasons: tuple[SignatureProblem, ...] = ()
     expected: str = ""
     age_s: int | None = None
 
@@ -78,7 +78,7 @@ def diagnose(sender: str, secret: str, hook: Hook, now: Instant, computed: str =
         key = scheme.key(secret)
     except ValueError:
         remedy = "copy the whole secret from the sender's settings; it begins with whsec_"
-        reasons.append(Reason("secret", "the secret is not a base64-encoded key", remedy))
+        reasons.append(SignatureProblem("secret", "the secret is not a base64-encoded key", remedy))
         key = b""
     expected = scheme.digest(key, scheme.message(signature, hook.body)) if key else ""
     is_right = any(constant_time_equal(digest, expected) for digest in signature.digests) and bool(
@@ -108,7 +108,7 @@ def senders_of(hook: Hook) -> list[str]:
 
 def _header_problems(
     sender: str, scheme: Scheme, hook: Hook, signature: SignatureParts
-) -> Iterator[Reason]:
+) -> Iterator[SignatureProblem]:
     """Yield the signature problems that can be found from the request headers alone."""
     text = hook.get_header(scheme.header.lower())
     other_senders = [SCHEMES[name].title for name in senders_of(hook) if name != sender]
@@ -118,10 +118,10 @@ def _header_problems(
                 f"the request has no {scheme.header} header, but it has a {other_senders[0]} "
                 "signature"
             )
-            yield Reason("header", problem, f"verify it as a {other_senders[0]} webhook")
+            yield SignatureProblem("header", problem, f"verify it as a {other_senders[0]} webhook")
         elif sender == "github" and hook.get_header("x-hub-signature"):
             problem = "the request has only the older X-Hub-Signature header, which uses SHA-1"
-            yield Reason(
+            yield SignatureProblem(
                 "header", problem, "let the X-Hub-Signature-256 header through, and verify that one"
             )
         else:
@@ -129,7 +129,7 @@ def _header_problems(
                 f"set the secret in {scheme.title} too; if it is already set, check "
                 "whether a proxy drops headers"
             )
-            yield Reason("header", f"the request has no {scheme.header} header", remedy)
+            yield SignatureProblem("header", f"the request has no {scheme.header} header", remedy)
     elif not signature.digests:
         problem = f"{scheme.header} has no part that begins with {scheme.prefix}"
         if scheme.separator == " " and "v1a," in text:
@@ -137,21 +137,21 @@ def _header_problems(
                 "the request is signed with a private key (v1a), so a shared secret cannot "
                 "verify it"
             )
-            yield Reason("header", problem, "verify it with the public key (whpk_...)")
+            yield SignatureProblem("header", problem, "verify it with the public key (whpk_...)")
         else:
-            yield Reason(
+            yield SignatureProblem(
                 "header", problem, "make sure that the header arrives complete and unmodified"
             )
     for name in filter(None, (scheme.at if scheme.at != "t" else "", scheme.identity)):
         if text and not hook.get_header(name.lower()):
             problem = f"the request has no {name} header, which is part of the signed content"
-            yield Reason(
+            yield SignatureProblem(
                 "header", problem, "make sure that all of the sender's headers are forwarded"
             )
     if scheme.at and signature.at and not _is_unix_seconds(signature.at):
         problem = f"the timestamp {signature.at[:40]!r} is not in seconds since 1970"
         is_fine = signature.at.isdecimal() and len(signature.at) == MILLISECOND_TIMESTAMP_DIGITS
-        yield Reason(
+        yield SignatureProblem(
             "clock", problem + (", but in milliseconds" if is_fine else ""), "send seconds"
         )
 
@@ -160,13 +160,15 @@ def _is_unix_seconds(text: str) -> bool:
     return text.isascii() and text.isdecimal() and len(text) < MILLISECOND_TIMESTAMP_DIGITS
 
 
-def _clock_problem(age_s: int) -> Reason:
+def _clock_problem(age_s: int) -> SignatureProblem:
     if age_s < 0:
         problem = (
             f"the request's timestamp is {-age_s:,} s in the future, according to this "
             "machine's clock"
         )
-        return Reason("clock", problem, "synchronize the clocks of both machines with NTP")
+        return SignatureProblem(
+            "clock", problem, "synchronize the clocks of both machines with NTP"
+        )
     problem = (
         f"the request was signed {age_s:,} s before it was checked, but a signature is only "
         f"valid for {AGE_S_MAX} s"
@@ -175,7 +177,7 @@ def _clock_problem(age_s: int) -> Reason:
         "verify requests on arrival, with a clock synchronized by NTP; a redelivered request "
         "gets a new signature"
     )
-    return Reason("clock", problem, remedy)
+    return SignatureProblem("clock", problem, remedy)
 
 
 # ---- common mistakes -----------------------------------------------------------------------------
@@ -183,7 +185,7 @@ def _clock_problem(age_s: int) -> Reason:
 
 def _find_mistake(
     scheme: Scheme, secret: str, hook: Hook, signature: SignatureParts, digests: tuple[str, ...]
-) -> Reason | None:
+) -> SignatureProblem | None:
     """Return the signing mistake that produces one of `digests`, or None.
 
     Single mistakes are tried before combinations of a key mistake and a body mistake.
@@ -209,9 +211,13 @@ def _find_mistake(
             if not mistakes:
                 forms = ("hexadecimal", "base64")[:: -1 if scheme.is_base64 else 1]
                 problem = f"the digest is correct, but written in {forms[1]} instead of {forms[0]}"
-                return Reason("header", problem, f"encode the digest the way {scheme.title} does")
+                return SignatureProblem(
+                    "header", problem, f"encode the digest the way {scheme.title} does"
+                )
             problem = ", and ".join(mistake.what for mistake in mistakes)
-            return Reason(cause, problem, "; ".join(mistake.remedy for mistake in mistakes))
+            return SignatureProblem(
+                cause, problem, "; ".join(mistake.remedy for mistake in mistakes)
+            )
     return None
 
 
@@ -326,28 +332,28 @@ def _form_variants(text: str) -> Iterator[SigningMistake]:
             )
 
 
-def _unexplained_mismatch(hook: Hook) -> Reason:
+def _unexplained_mismatch(hook: Hook) -> SignatureProblem:
     """Return the likely reason for a signature mismatch that no common mistake explains."""
     length = hook.get_header("content-length")
     if length.isdecimal() and int(length) != len(hook.body):
         problem = f"the body has {len(hook.body):,} bytes, but {int(length):,} were sent"
-        return Reason("body", problem, _USE_RAW_BODY)
+        return SignatureProblem("body", problem, _USE_RAW_BODY)
     problem = "the request is signed with another secret, or its body was modified in transit"
     remedy = (
         "compare the secret with the one that the sender shows for this endpoint: each "
         "endpoint has its own secret, and so do test mode and live mode"
     )
-    return Reason("secret", problem, remedy)
+    return SignatureProblem("secret", problem, remedy)
 
 
 def _check_computed_signature(
     scheme: Scheme, secret: str, hook: Hook, signature: SignatureParts, computed: str, expected: str
-) -> Iterator[Reason]:
+) -> Iterator[SignatureProblem]:
     """Yield the mistakes that explain the signature computed by the user's own program."""
     if expected and constant_time_equal(_strip_prefix(computed), expected):
         if computed != f"{scheme.prefix}{expected}":
             problem = f"your program computes the correct digest, but {scheme.header} writes it "
-            yield Reason(
+            yield SignatureProblem(
                 "program",
                 f"{problem}as {scheme.prefix}...",
                 "compare both values in the same format",
@@ -361,13 +367,13 @@ def _check_computed_signature(
         if mistake or constant_time_equal(_strip_prefix(computed), body_digest):
             problem = "only the body is signed" + (f", and {mistake.what}" if mistake else "")
             before = scheme.before.format(at="TIME", identity="ID")
-            mistake = Reason("program", problem, f"sign {before}BODY")
+            mistake = SignatureProblem("program", problem, f"sign {before}BODY")
     if mistake is None:
         problem = "your program's signature matches neither this body nor this secret"
-        yield Reason(
+        yield SignatureProblem(
             "program",
             problem,
             "make your program print the lengths of the body and the secret that it uses",
         )
     else:
-        yield Reason("program", f"in your program, {mistake.what}", mistake.remedy)
+        yield SignatureProblem("program", f"in your program, {mistake.what}", mistake.remedy)

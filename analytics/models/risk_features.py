@@ -40,7 +40,7 @@ COLUMNS: Final = (
 """Names of the features, in column order."""
 
 
-class Outcome(StrEnum):
+class RiskOutcome(StrEnum):
     """A run outcome whose probability can be predicted."""
 
     FAILS = "fails"
@@ -71,10 +71,10 @@ class RiskFeatures:
     time_effects: TimeEffects
 
 
-def features_of_runs(runs: Runs, outcome: Outcome) -> RiskFeatures:
+def features_of_runs(runs: Runs, outcome: RiskOutcome) -> RiskFeatures:
     """Return the features known before each run, together with the run's outcome."""
     streaks = _streaks(runs)
-    happened = runs.failed if outcome is Outcome.FAILS else streaks.slow
+    happened = runs.failed if outcome is RiskOutcome.FAILS else streaks.slow
     hour = hours_of_week(runs.at_us, runs.timezone)
     table = np.zeros((len(runs), len(COLUMNS)))
     table[:, 0], hours = _time_effect(hour % 24, happened, 24)

@@ -26,7 +26,7 @@ from analytics.models.forecast.duration import (
 )
 from analytics.models.forecast.infrequent import RUNS_MIN, typical_duration
 from analytics.models.forecast.load import DAY, HOURS_MIN, WEEK, HourlySeries, load_forecast
-from analytics.models.risk_features import Outcome, features_of_runs
+from analytics.models.risk_features import RiskOutcome, features_of_runs
 from analytics.models.runs import Runs
 from analytics.models.withdrawal import recent_risk_loss
 from engine.core.clock import DAY_US
@@ -64,7 +64,7 @@ def job_cards(
     yield _load_card(ModelKind.LOAD_BUSY, job_id, busy, now_us)
     yield duration_card(job_id, runs, now_us)
     scaled = find_baseline(runs).at_current_level(runs)
-    for kind, outcome in ((ModelKind.FAILS, Outcome.FAILS), (ModelKind.SLOW, Outcome.SLOW)):
+    for kind, outcome in ((ModelKind.FAILS, RiskOutcome.FAILS), (ModelKind.SLOW, RiskOutcome.SLOW)):
         yield _risk_card(kind, outcome, job_id, scaled, now_us)
 
 
@@ -175,12 +175,12 @@ def _with_typical_duration(card: ModelCard, runs: Runs) -> ModelCard:
 
 
 def _risk_card(
-    kind: ModelKind, outcome: Outcome, job_id: JobId, runs: Runs, now_us: Instant
+    kind: ModelKind, outcome: RiskOutcome, job_id: JobId, runs: Runs, now_us: Instant
 ) -> ModelCard:
     features = features_of_runs(runs, outcome)
     tested = train_and_validate(features.table, features.labels)
     events = int(features.labels.sum())
-    outcome_text = "failed" if outcome is Outcome.FAILS else "were slow or late"
+    outcome_text = "failed" if outcome is RiskOutcome.FAILS else "were slow or late"
     verdict, metrics, numbers = Verdict.NOT_ENOUGH_DATA, dict[str, float](), {}
     reason = (
         f"not enough data: {events} of {len(runs)} runs {outcome_text}; the model needs "

@@ -16,7 +16,7 @@ from typing import Final, Literal
 from analytics.replay.expression import Expression, ExpressionError, parse
 from analytics.replay.recording import KINDS, Recording, is_error_step
 from analytics.replay.state import EMPTY, evolve
-from analytics.replay.view import View, views
+from analytics.replay.view import ReplayView, views
 from engine.core.errors import InvalidDocument, Problem
 
 BREAKPOINTS_MAX: Final = 50
@@ -86,7 +86,7 @@ def parse_breakpoint(text: str, field: str = "breakpoint") -> Breakpoint:
         raise InvalidDocument([error.problem(field)]) from None
 
 
-def hits(view: View, breakpoints: Iterable[Breakpoint]) -> tuple[BreakpointHit, ...]:
+def hits(view: ReplayView, breakpoints: Iterable[Breakpoint]) -> tuple[BreakpointHit, ...]:
     """Return the breakpoints that are hit at a step. None is hit before the first step."""
     return tuple(
         hit for point in breakpoints if view.step and (hit := _check_breakpoint(point, view))
@@ -107,7 +107,7 @@ def next_stop(
     for step in recording.steps[cursor:limit]:
         if adds_up:
             state = evolve(state, step)
-        view = View(recording, step, state)
+        view = ReplayView(recording, step, state)
         if any(_check_breakpoint(point, view) for point in conditions):
             return step.number
     return limit
@@ -120,7 +120,9 @@ def stops(recording: Recording, point: Breakpoint) -> Sequence[int]:
     if point.condition is None:
         errors = point.on == "error"
         return recording.numbers_of_errors if errors else recording.numbers_of_kind(point.kind)
-    step_views: Iterable[View] = (View(recording, step, EMPTY) for step in recording.steps)
+    step_views: Iterable[ReplayView] = (
+        ReplayView(recording, step, EMPTY) for step in recording.steps
+    )
     if point.condition.adds_up:
         step_views = islice(views(recording), 1, None)
     return [number for number, view in enumerate(step_views, 1) if _check_breakpoint(point, view)]
@@ -135,7 +137,7 @@ def _next_indexed_stop(recording: Recording, point: Breakpoint, cursor: int) -> 
     return numbers[index] if index < len(numbers) else None
 
 
-def _check_breakpoint(point: Breakpoint, view: View) -> BreakpointHit | None:
+def _check_breakpoint(point: Breakpoint, view: ReplayView) -> BreakpointHit | None:
     step = view.step
     assert step is not None
     if point.condition is not None:

@@ -28,7 +28,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from analytics.replay.view import OBJECTS, VALUES, Reader, View
+from analytics.replay.view import OBJECTS, VALUES, Reader, ReplayView
 from engine.core.errors import InvalidDocument, Problem
 
 LENGTH_MAX: Final = 500
@@ -107,7 +107,7 @@ class Expression:
     value: Reader = field(repr=False, compare=False)
     adds_up: bool = False
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ReplayView) -> bool:
         """Return whether the expression is true at a replay step: not null, false, 0 or empty."""
         return bool(self.value(view))
 
@@ -382,7 +382,7 @@ def _constant(value: Any) -> Reader:
 
 
 def _lookup(reader: Reader, keys: list[str | int]) -> Reader:
-    def value(view: View) -> Any:
+    def value(view: ReplayView) -> Any:
         current = reader(view)
         for key in keys:
             if isinstance(current, Mapping):
@@ -446,7 +446,7 @@ def _ordered(sign: _Token, left: Any, right: Any) -> bool:
 
 
 def _chain(first: Reader, rest: list[tuple[_Token, Reader]]) -> Reader:
-    def value(view: View) -> Any:
+    def value(view: ReplayView) -> Any:
         total = first(view)
         for sign, part in rest:
             total = _arithmetic(sign, total, part(view))

@@ -13,7 +13,7 @@ from analytics.replay.breakpoints import Breakpoint, BreakpointHit, hits, next_s
 from analytics.replay.recording import Recording, is_error_step
 from analytics.replay.state import State, Step
 from analytics.replay.step_names import describe_step
-from analytics.replay.view import View
+from analytics.replay.view import ReplayView
 from analytics.replay.watches import WatchResult, evaluate_watch, expression_error_document
 
 
@@ -95,9 +95,9 @@ class Session:
         return self.recording.state_at(self.cursor)
 
     @property
-    def view(self) -> View:
+    def view(self) -> ReplayView:
         """The current step and state, as a replay's breakpoint and watch expressions see them."""
-        return View.at(self.recording, self.cursor)
+        return ReplayView.at(self.recording, self.cursor)
 
     @property
     def hits(self) -> tuple[BreakpointHit, ...]:
@@ -109,7 +109,7 @@ class Session:
         """The state fields that the current step changed. Empty before the first step."""
         if not self.cursor:
             return ()
-        before = View.at(self.recording, self.cursor - 1).summary()
+        before = ReplayView.at(self.recording, self.cursor - 1).summary()
         return tuple(
             Change(name, before[name], value)
             for name, value in self.view.summary().items()

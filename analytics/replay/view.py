@@ -11,11 +11,11 @@ from analytics.replay.frames import variables_of
 from analytics.replay.recording import FACTS, Recording
 from analytics.replay.state import State, Step, evolve
 
-Reader = Callable[["View"], Any]
+Reader = Callable[["ReplayView"], Any]
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class ReplayView:
     """A position in a recording: the current step (None before the first) and the state."""
 
     recording: Recording
@@ -23,7 +23,7 @@ class View:
     state: State
 
     @classmethod
-    def at(cls, recording: Recording, cursor: int) -> View:
+    def at(cls, recording: Recording, cursor: int) -> ReplayView:
         """Return the current step and state of a run's replay after `cursor` steps."""
         step = recording.steps[cursor - 1] if cursor else None
         return cls(recording, step, recording.state_at(cursor))
@@ -73,17 +73,17 @@ class View:
         return self.summary() | {"request": self.request, "response": self.response}
 
 
-def views(recording: Recording, first: int = 0, last: int | None = None) -> Iterator[View]:
+def views(recording: Recording, first: int = 0, last: int | None = None) -> Iterator[ReplayView]:
     """Yield the replay's step and state at each cursor from `first` to `last` (default: the end).
 
     Cursor 0 is before the first step.
     """
-    view = View.at(recording, first)
+    view = ReplayView.at(recording, first)
     yield view
     state = view.state
     for step in recording.steps[first:last]:
         state = evolve(state, step)
-        yield View(recording, step, state)
+        yield ReplayView(recording, step, state)
 
 
 _SCALAR_FIELDS: Final = tuple(

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from analytics.replay.expression import ExpressionError, parse
-from analytics.replay.view import View
+from analytics.replay.view import ReplayView
 
 WATCHES_MAX: Final = 50
 
@@ -35,7 +35,7 @@ def expression_error_document(error: ExpressionError) -> dict[str, Any]:
     return {"position": error.position, "reason": error.reason, "hint": error.hint}
 
 
-def evaluate_watch(expression: str, view: View) -> WatchResult:
+def evaluate_watch(expression: str, view: ReplayView) -> WatchResult:
     """Evaluate a watch expression. An error is returned in the result instead of raised."""
     try:
         return WatchResult(expression, parse(expression).value(view))

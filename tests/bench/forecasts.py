@@ -17,7 +17,7 @@ from statsmodels.datasets import co2, elnino, macrodata, nile, sunspots
 from analytics.demo.generator import synthetic_history
 from analytics.models.failure_risk import ValidatedModel, train_and_validate
 from analytics.models.forecast.back_test import Series, forecast
-from analytics.models.risk_features import Outcome, features_of_runs
+from analytics.models.risk_features import RiskOutcome, features_of_runs
 from analytics.models.runs import Runs
 from engine.core.clock import DAY_US
 from engine.model.runs.execution import Status
@@ -36,7 +36,7 @@ def forecasts() -> Iterator[Row]:
         yield Row(label, mase)
     pooled = _Pooled()
     for name, runs in demo_runs().items():
-        for outcome in Outcome:
+        for outcome in RiskOutcome:
             features = features_of_runs(runs, outcome)
             tested = train_and_validate(features.table, features.labels)
             if tested is None:

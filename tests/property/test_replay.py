@@ -15,7 +15,7 @@ from analytics.replay.expression import ExpressionError, parse
 from analytics.replay.recording import KINDS, Recording, assemble
 from analytics.replay.session import Session, Status
 from analytics.replay.state import EMPTY, evolve
-from analytics.replay.view import View
+from analytics.replay.view import ReplayView
 from engine.core.errors import InvalidDocument
 
 PIECES = (
@@ -75,7 +75,7 @@ def test_any_text_is_an_expression_or_an_error_with_a_position(
         return
     for cursor in range(len(recording) + 1):
         try:
-            json.dumps(_plain(expression.value(View.at(recording, cursor))), allow_nan=False)
+            json.dumps(_plain(expression.value(ReplayView.at(recording, cursor))), allow_nan=False)
         except ExpressionError as error:
             _assert_has_position(error, text)
 

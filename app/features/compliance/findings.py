@@ -18,7 +18,7 @@ log = structlog.get_logger(__name__)
 NAMES_SHOWN: Final = 5
 
 
-class Outcome(IntEnum):
+class CheckOutcome(IntEnum):
     """The result of a compliance check. A control has the worst outcome of its checks."""
 
     PASSED = 0
@@ -31,15 +31,15 @@ class Outcome(IntEnum):
     @property
     def status(self) -> Literal["passed", "failed", "unknown"]:
         """The name of this outcome in the API and in reports."""
-        if self is Outcome.PASSED:
+        if self is CheckOutcome.PASSED:
             return "passed"
-        return "failed" if self is Outcome.FAILED else "unknown"
+        return "failed" if self is CheckOutcome.FAILED else "unknown"
 
 
 class Verdict(NamedTuple):
     """The outcome of a compliance check, and its evidence as sentences."""
 
-    outcome: Outcome
+    outcome: CheckOutcome
     evidence: tuple[str, ...]
 
 
@@ -50,24 +50,24 @@ class Findings:
     """
 
     def __init__(self) -> None:
-        self._names_by_finding: defaultdict[tuple[Outcome, str], set[str]] = defaultdict(set)
+        self._names_by_finding: defaultdict[tuple[CheckOutcome, str], set[str]] = defaultdict(set)
         self._has_logged = False
 
     def passed(self, text: str, *names: str) -> None:
         """Record a verified requirement. It is reported only if the whole check passes."""
-        self._names_by_finding[Outcome.PASSED, text].update(names)
+        self._names_by_finding[CheckOutcome.PASSED, text].update(names)
 
     def manual(self, text: str, *names: str) -> None:
         """Record a requirement that needs manual evidence."""
-        self._names_by_finding[Outcome.MANUAL, text].update(names)
+        self._names_by_finding[CheckOutcome.MANUAL, text].update(names)
 
     def unknown(self, text: str, *names: str) -> None:
         """Record why a requirement could not be checked."""
-        self._names_by_finding[Outcome.UNKNOWN, text].update(names)
+        self._names_by_finding[CheckOutcome.UNKNOWN, text].update(names)
 
     def failed(self, text: str, *names: str) -> None:
         """Record a violated requirement."""
-        self._names_by_finding[Outcome.FAILED, text].update(names)
+        self._names_by_finding[CheckOutcome.FAILED, text].update(names)
 
     @contextmanager
     def checking(self, subject: str) -> Iterator[None]:
@@ -84,13 +84,13 @@ class Findings:
     def verdict(self) -> Verdict:
         """Return the worst recorded outcome and its evidence, or `unknown` if there is none."""
         if not self._names_by_finding:
-            return Verdict(Outcome.UNKNOWN, ("There was nothing to check.",))
+            return Verdict(CheckOutcome.UNKNOWN, ("There was nothing to check.",))
         observations = sorted(self._names_by_finding.items(), key=lambda item: -item[0][0])
         worst = observations[0][0][0]
         evidence = (
             f"{text}: {listed(names)}." if names else f"{text}."
             for (outcome, text), names in observations
-            if outcome is not Outcome.PASSED or worst is Outcome.PASSED
+            if outcome is not CheckOutcome.PASSED or worst is CheckOutcome.PASSED
         )
         return Verdict(worst, tuple(evidence))
 

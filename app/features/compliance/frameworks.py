@@ -10,7 +10,7 @@ from typing import Any, Final
 from pydantic import Field, TypeAdapter
 
 from app.features.compliance.checks import CHECKS, Check
-from app.features.compliance.findings import Outcome, Verdict
+from app.features.compliance.findings import CheckOutcome, Verdict
 from app.features.compliance.schemas import ControlResult, FrameworkReport, FrameworkSummary
 from app.formats.definitions import read_yaml
 from app.node.services import Services
@@ -97,13 +97,15 @@ class Evaluation:
         outcome = worst_first[0].outcome
         evidence = (sentence for verdict in worst_first for sentence in verdict.evidence)
         remediation = (
-            check.remediation for check, verdict in results if verdict.outcome is Outcome.FAILED
+            check.remediation
+            for check, verdict in results
+            if verdict.outcome is CheckOutcome.FAILED
         )
         return {
             "control_id": control.id,
             "control_name": control.name,
             "status": outcome.status,
-            "needs_manual_evidence": outcome is Outcome.MANUAL,
+            "needs_manual_evidence": outcome is CheckOutcome.MANUAL,
             "evidence": " ".join(dict.fromkeys(evidence)),
             "remediation": " ".join(remediation),
             "checks": [check.name for check, _ in results],

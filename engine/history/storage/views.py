@@ -26,7 +26,7 @@ from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.job import Document
 
 
-class View(NamedTuple):
+class SqlView(NamedTuple):
     """A published view, the tables that it reads, and its query."""
 
     table: Table
@@ -45,7 +45,7 @@ def _columns_of(table: Table, *names: str) -> tuple[Column, ...]:
     )
 
 
-def _view(table: Table, rows: str, *sources: Table) -> View:
+def _view(table: Table, rows: str, *sources: Table) -> SqlView:
     # A cast to TIMESTAMPTZ would depend on the session's time zone, and is five times slower.
     columns = ", ".join(
         f'make_timestamptz(epoch_us("{column.name}")) AS "{column.name}"'
@@ -53,7 +53,7 @@ def _view(table: Table, rows: str, *sources: Table) -> View:
         else f'"{column.name}"'
         for column in table.columns
     )
-    return View(table, sources, f"SELECT {columns} FROM {rows}")  # noqa: S608  # trusted SQL
+    return SqlView(table, sources, f"SELECT {columns} FROM {rows}")  # noqa: S608  # trusted SQL
 
 
 _JOB: Final = (
@@ -193,7 +193,7 @@ def _named(rows: str) -> str:
     return f"({sql('named_runs').replace('{source}', rows)})"
 
 
-def _run_views(rows: str) -> tuple[View, ...]:
+def _run_views(rows: str) -> tuple[SqlView, ...]:
     """Return the views `runs`, `named_runs` and `run_results` over some of the runs."""
     results = f"({sql('run_results').replace('{source}', _named(rows))})"
     return (
@@ -217,7 +217,7 @@ VIEWS: Final = {
             f"({sql('measure_changes').replace('{source}', sql('anomalies'))})",
             FINDINGS,
         ),
-        View(STEPS, (ATTEMPTS,), sql(STEPS.name)),
+        SqlView(STEPS, (ATTEMPTS,), sql(STEPS.name)),
     )
 }
 VIEWS_WITH_STEPS: Final = VIEWS | {

@@ -11,7 +11,7 @@ import pytest
 from analytics.models.failure_risk import Weights, fit, numbers_of, risk_factors, train_and_validate
 from analytics.models.risk_features import (
     COLUMNS,
-    Outcome,
+    RiskOutcome,
     describe_feature,
     features_of_next_run,
     features_of_runs,
@@ -36,7 +36,7 @@ def bad_hour(seed: int = 3, share: float = 0.6) -> Runs:
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("share", [0.02, 0.1, 0.3])
 def test_model_does_not_beat_the_base_rate_on_noise(seed: int, share: float) -> None:
-    for outcome in Outcome:
+    for outcome in RiskOutcome:
         features = features_of_runs(noise(seed, 1000, fails=share), outcome)
         tested = train_and_validate(features.table, features.labels)
         assert tested is None or not tested.beats_base
@@ -44,7 +44,7 @@ def test_model_does_not_beat_the_base_rate_on_noise(seed: int, share: float) -> 
 
 def test_bad_hour_is_predicted_and_explained() -> None:
     runs = bad_hour()
-    features = features_of_runs(runs, Outcome.FAILS)
+    features = features_of_runs(runs, RiskOutcome.FAILS)
     tested = train_and_validate(features.table, features.labels)
     assert tested is not None
     assert tested.beats_base
@@ -61,7 +61,7 @@ def test_bad_hour_is_predicted_and_explained() -> None:
 
 
 def test_probabilities_are_calibrated() -> None:
-    features = features_of_runs(bad_hour(5), Outcome.FAILS)
+    features = features_of_runs(bad_hour(5), RiskOutcome.FAILS)
     tested = train_and_validate(features.table, features.labels)
     assert tested is not None
     assert sum(tested.counts) == tested.runs
@@ -79,7 +79,7 @@ def test_consecutive_failures_are_predicted_from_the_previous_run() -> None:
     failed = np.zeros(2000, dtype=bool)
     for begin in range(60, 2000, 100):
         failed[begin : begin + 12] = True
-    features = features_of_runs(replace(runs, failed=failed), Outcome.FAILS)
+    features = features_of_runs(replace(runs, failed=failed), RiskOutcome.FAILS)
     tested = train_and_validate(features.table, features.labels)
     assert tested is not None
     assert tested.beats_base
@@ -88,13 +88,13 @@ def test_consecutive_failures_are_predicted_from_the_previous_run() -> None:
 
 def test_features_do_not_use_the_current_or_later_runs() -> None:
     runs = bad_hour()
-    features = features_of_runs(runs, Outcome.FAILS)
+    features = features_of_runs(runs, RiskOutcome.FAILS)
     changed = replace(
         runs,
         failed=np.concatenate((runs.failed[:1500], ~runs.failed[1500:])),
         duration_ms=np.concatenate((runs.duration_ms[:1500], 9 * runs.duration_ms[1500:])),
     )
-    changed_features = features_of_runs(changed, Outcome.FAILS)
+    changed_features = features_of_runs(changed, RiskOutcome.FAILS)
     assert np.array_equal(features.table[:1501], changed_features.table[:1501])
 
 
@@ -111,21 +111,21 @@ def test_next_run_features_match_training_features() -> None:
         },
     )
     row = features_of_next_run(
-        before, features_of_runs(before, Outcome.FAILS).time_effects, int(runs.at_us[cut])
+        before, features_of_runs(before, RiskOutcome.FAILS).time_effects, int(runs.at_us[cut])
     )
-    assert np.allclose(row, features_of_runs(runs, Outcome.FAILS).table[cut])
+    assert np.allclose(row, features_of_runs(runs, RiskOutcome.FAILS).table[cut])
 
 
 def test_no_model_is_trained_on_too_little_data() -> None:
     for runs in (noise(1, 50, fails=0.5), noise(1, 1000, fails=0.0)):
-        features = features_of_runs(runs, Outcome.FAILS)
+        features = features_of_runs(runs, RiskOutcome.FAILS)
         assert train_and_validate(features.table, features.labels) is None
-    none = features_of_runs(noise(1, 300, fails=0.0), Outcome.FAILS)
+    none = features_of_runs(noise(1, 300, fails=0.0), RiskOutcome.FAILS)
     assert fit(none.table, none.labels) is None
 
 
 def test_model_round_trips_through_json() -> None:
-    features = features_of_runs(bad_hour(), Outcome.FAILS)
+    features = features_of_runs(bad_hour(), RiskOutcome.FAILS)
     tested = train_and_validate(features.table, features.labels)
     assert tested is not None
     numbers = json.loads(json.dumps(numbers_of(tested)))

@@ -6,14 +6,14 @@ import pytest
 
 from analytics.replay.expression import DEPTH_MAX, LENGTH_MAX, ExpressionError, parse
 from analytics.replay.recording import recording_of
-from analytics.replay.view import View
+from analytics.replay.view import ReplayView
 from tests.kit.recordings import retried
 
 RESPONSE, ERROR = 4, 5
 
 
 def value(text: str, cursor: int = RESPONSE) -> Any:
-    return parse(text).value(View.at(recording_of(retried()), cursor))
+    return parse(text).value(ReplayView.at(recording_of(retried()), cursor))
 
 
 @pytest.mark.parametrize(

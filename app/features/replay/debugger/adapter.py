@@ -15,7 +15,7 @@ from analytics.replay.expression import parse
 from analytics.replay.frames import variables_of
 from analytics.replay.state import Step
 from analytics.replay.step_names import COMMAND_METHOD
-from analytics.replay.view import View
+from analytics.replay.view import ReplayView
 from app.client.api import ApiClient
 from app.features.replay.debugger import dap_arguments
 from app.features.replay.debugger.job_text import JobText
@@ -402,9 +402,9 @@ class Adapter:
             "breakMode": "always",
         }
 
-    def _view(self, frame: int | None) -> View:
+    def _view(self, frame: int | None) -> ReplayView:
         thread, step = self._step_at(self._position) if frame is None else self._frame(frame)
-        return View.at(self._trail.threads[thread].recording, step)
+        return ReplayView.at(self._trail.threads[thread].recording, step)
 
     def _frame(self, number: int) -> tuple[int, int]:
         """Decode a frame ID into its thread and step number."""
@@ -426,7 +426,7 @@ class Adapter:
         return f"{tries}{_step_label(step)}"
 
 
-def _hover_expression(word: str, view: View) -> str:
+def _hover_expression(word: str, view: ReplayView) -> str:
     """Map a word in a job document to a debugger expression: `url` to the request's URL."""
     if word in (variables_of(view.step) or {}):
         return f"variables.{word}"

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from analytics.replay.expression import KEYWORDS
 from analytics.replay.frames import variables_of
-from analytics.replay.view import View
+from analytics.replay.view import ReplayView
 from app.features.replay.debugger.wire import Json
 
 PREVIEW_LENGTH_MAX: Final = 120
@@ -41,7 +41,7 @@ class VariableTree:
         """Discard all variable references, because the debugger has moved to another step."""
         self._opened.clear()
 
-    def scopes(self, view: View) -> Iterator[Json]:
+    def scopes(self, view: ReplayView) -> Iterator[Json]:
         """Yield the variable scopes at a step, omitting empty ones."""
         assert view.step is not None
         step = {name: value for name, value in view.step.document().items() if name != "detail"}
@@ -108,7 +108,7 @@ class VariableTree:
         return {"variablesReference": len(self._opened), kind: len(inner.value)}
 
 
-def waits(view: View) -> Json:
+def waits(view: ReplayView) -> Json:
     """Return the delays that the replayed attempt has had so far, from its recorded steps."""
     step, collected = view.step, {"late_ms": view.state.late_ms}
     for earlier in reversed(view.recording.steps[: step.number if step else 0]):
