@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from functools import cache, partial
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 import httpx
 
@@ -70,6 +70,14 @@ from engine.state.view import View
 from tests.kit.clocks import FixedStartClock
 from tests.kit.lazy_history import LazyHistory
 from tests.kit.shapes import ResponseValidator
+
+if TYPE_CHECKING:
+    from engine.raft.store import RaftStore
+
+
+def _stub(**attributes: Any) -> Any:
+    """Return a stand-in for a component of a node, with only the attributes that the API uses."""
+    return SimpleNamespace(**attributes)
 
 
 @cache
@@ -184,7 +192,7 @@ class ApiNode:
             sandbox=self.sandbox,
             config=self.config,
             clock=self.clock,
-            store=self.store,
+            store=cast("RaftStore", self.store),
             view=view,
             history=self.history,
             keyring=self.keyring,
@@ -195,13 +203,13 @@ class ApiNode:
             peers=Peers(view.members, cluster.raft.address),
             is_standby=lambda: self.is_held,
             peer_tokens=(),
-            leader=SimpleNamespace(is_here=True),
+            leader=_stub(is_here=True),
             control=self,
             tasks=TaskMonitor("chronos-1", Supervisor()),
             callers=callers,
             owners=Owners(self.config.auth, callers, view, self.clock),
             accounts=Accounts(callers, self.keyring, self.clock),
-            replication=SimpleNamespace(
+            replication=_stub(
                 machine_clock=self.clock,
                 settings=NodeSettings(self.config),
                 replica=self.replica,
@@ -214,7 +222,7 @@ class ApiNode:
                     status=lambda: SimpleNamespace(peers=()),
                 ),
             ),
-            dispatch=SimpleNamespace(
+            dispatch=_stub(
                 vaults=self.vaults,
                 opener=opener,
                 logs=run_logs.LogStore(cluster.data_dir / run_logs.FOLDER, self.clock),
@@ -223,7 +231,7 @@ class ApiNode:
                 worker=SimpleNamespace(in_flight=0, is_queued=lambda _: False),
                 create_worker=self._make_worker,
             ),
-            scheduler=SimpleNamespace(
+            scheduler=_stub(
                 regions=RegionRouter(view, self.clock, lambda: None), is_claiming=False
             ),
             hooks=hooks,

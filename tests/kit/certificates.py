@@ -32,8 +32,11 @@ class Authority:
         self._name = _named(name)
         constraints = x509.BasicConstraints(ca=True, path_length=None)
         usage = x509.KeyUsage(
-            True,
-            *[False] * 4,
+            digital_signature=True,
+            content_commitment=False,
+            key_encipherment=False,
+            data_encipherment=False,
+            key_agreement=False,
             key_cert_sign=True,
             crl_sign=True,
             encipher_only=False,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
 
 from tests.kit.cluster import Node, wait_for
 
@@ -46,10 +47,10 @@ class RecordedCommand:
         (self.folder / "finish").touch()
 
 
-def ended(node: Node, run: str) -> dict:
+def ended(node: Node, run: str) -> dict[str, Any]:
     """Wait for a run to end, and return it."""
 
-    def find() -> dict | None:
+    def find() -> dict[str, Any] | None:
         execution = node.request("GET", f"/api/v1/executions/{run}")
         return None if execution["status"] in ("pending", "running") else execution
 

@@ -15,7 +15,7 @@ from urllib.parse import urljoin
 import httpx
 
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Node, free_ports, wait_for
-from tests.kit.forks import Forks
+from tests.kit.forks import Forked, Forks
 from tests.kit.programs import require_program
 
 if TYPE_CHECKING:
@@ -76,6 +76,7 @@ def console_of(node: Node, folder: Path, source: Path = ROOT) -> Iterator[Consol
     url = f"http://127.0.0.1:{port}"
     arguments = ["run", "app", "--server.port", str(port)]
     log_file = folder / "console.log"
+    process: Forked | subprocess.Popen[bytes]
     with log_file.open("wb") as log:
         if Console.forks and source == ROOT:
             process = Console.forks.start("streamlit", arguments, log, CHRONOS_URL=node.url)

@@ -62,7 +62,7 @@ def cpu_seconds() -> float:
 
 def _descendants(pid: int) -> list[int]:
     """List running descendants on Linux. psutil would read every process of the machine."""
-    children = []
+    children: list[int] = []
     with contextlib.suppress(OSError):
         for listing in Path(f"/proc/{pid}/task").glob("*/children"):
             with contextlib.suppress(OSError):
@@ -95,7 +95,7 @@ class CpuReport:
     def pytest_terminal_summary(self, terminalreporter):
         if not self._rows:
             return
-        modules: Counter[str] = Counter()
+        modules = Counter()
         for test, seconds in self._tests.items():
             modules[test.partition("::")[0]] += seconds
         for kind, costs in (("modules", modules), ("tests", self._tests)):

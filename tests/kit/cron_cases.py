@@ -10,7 +10,7 @@ import json
 import os
 from collections.abc import Callable
 from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from tests.kit.cluster import ROOT
 from tests.kit.servers.cron import OBSERVE, spool
@@ -237,11 +237,11 @@ def recording_file(cron: Literal["debian", "cronie"]) -> Path:
     return ROOT / f"tests/data/cron/{cron}_rules.json"
 
 
-def recording(cron: Literal["debian", "cronie"]) -> dict:
+def recording(cron: Literal["debian", "cronie"]) -> dict[str, Any]:
     return json.loads(recording_file(cron).read_text())
 
 
-def without_added_variables(values: dict) -> dict:
+def without_added_variables(values: dict[str, Any]) -> dict[str, Any]:
     """Leave out the variables that only Chronos sets. Their names may begin with `$`."""
     added = ("CHRONOS_", "TRACEPARENT", "PYTHONUNBUFFERED")
     return {name: values[name] for name in values if not name.lstrip("$").startswith(added)}
@@ -256,11 +256,11 @@ def expected_files(cron: Literal["debian", "cronie"]) -> dict[str, bool]:
     )
 
 
-def expected_lines(cron: Literal["debian", "cronie"]) -> dict[str, dict | None]:
+def expected_lines(cron: Literal["debian", "cronie"]) -> dict[str, dict[str, Any] | None]:
     """Return what the `LINES` observe and mail under Chronos. Each change is a known difference."""
     lines = recording(cron)["lines"]
 
-    def running(label: str, directory: str = "/home/alice", **variables: str) -> dict:
+    def running(label: str, directory: str = "/home/alice", **variables: str) -> dict[str, Any]:
         variables = lines["plain"]["variables"] | variables | {"PWD": directory}
         observed = {"command": call(label), "directory": directory, "variables": variables}
         return lines["plain"] | observed | {"mails": []}

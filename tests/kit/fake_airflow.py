@@ -14,7 +14,8 @@ import sys
 from datetime import datetime, timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from types import SimpleNamespace
+from types import ModuleType, SimpleNamespace
+from typing import cast
 
 __version__ = "3.3.2"
 
@@ -93,4 +94,4 @@ def main():
 if __name__ == "airflow":
     for module in ("__main__", "cli", "cli.commands", "utils", "utils.session"):
         sys.modules[f"airflow.{module}"] = sys.modules[__name__]
-    sys.modules["pendulum"] = SimpleNamespace(parse=datetime.fromisoformat)
+    sys.modules["pendulum"] = cast(ModuleType, SimpleNamespace(parse=datetime.fromisoformat))

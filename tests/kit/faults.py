@@ -35,7 +35,9 @@ def report(view: View, run: Execution, outcome: str | int, now: int) -> RecordEx
         return RecordExecutions(results=(real,))
     clock, results = SetClock(), list[AttemptResult]()
     clock.wall = now
-    request = Request(execution=run, job=view.sent_by(run))
+    job = view.sent_by(run)
+    assert job is not None
+    request = Request(execution=run, job=job)
     with closing(Reactor(clock)) as reactor:
         disturber = FaultInjector(reactor, clock, results.append)
         disturber.set_faults([Fault(EXPERIMENT, outcome, "default", ("*",), 100, 503, 1)])

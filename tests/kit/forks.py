@@ -84,7 +84,7 @@ class Server:
         self._process = subprocess.Popen(
             [sys.executable, "-m", "tests.kit.forks", *modules],
             cwd=ROOT,
-            env=os.environ | ONE_THREAD | environment,
+            env={**os.environ, **ONE_THREAD, **environment},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
         )
@@ -205,7 +205,8 @@ def _become(asked: dict[str, Any]) -> None:
 
 def _exit_without_teardown(code: int) -> None:
     """Exit like Python, but without freeing every object, which copies the server's memory."""
-    threading._shutdown()  # waits for threads that are not daemons
+    # Waits for threads that are not daemons.
+    threading._shutdown()  # type: ignore[attr-defined]  # typeshed omits it
     atexit._run_exitfuncs()
     sys.stdout.flush()
     sys.stderr.flush()

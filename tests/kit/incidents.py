@@ -9,7 +9,7 @@ from engine.model.incident import AlertKind, Incident
 
 def incident(**fields: Any) -> Incident:
     """Return an open incident for a failed job."""
-    defaults = {
+    defaults: dict[str, Any] = {
         "id": "inc_1",
         "key": "failed:x",
         "kind": AlertKind.FAILED,

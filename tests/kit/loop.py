@@ -55,7 +55,8 @@ class Loop:
 
         Otherwise the garbage collector warns about them in an unrelated test, which then fails.
         """
-        for transport in list(self._loop._transports.values()):
+        transports = self._loop._transports  # type: ignore[attr-defined]  # typeshed omits it
+        for transport in list(transports.values()):
             transport.abort()
         for _ in range(2):  # one iteration for the socket, and one for the TLS layer above it
             await asyncio.sleep(0)

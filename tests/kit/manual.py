@@ -11,6 +11,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from typing import Any
 
 import typer
 from typer.main import get_command
@@ -88,7 +89,7 @@ S3_ADDRESS = "https://s3.eu-central-1.amazonaws.com"
 
 
 @contextmanager
-def running_node(folder: Path, settings: dict[str, object], proxy: str) -> Iterator[Node]:
+def running_node(folder: Path, settings: dict[str, Any], proxy: str) -> Iterator[Node]:
     cluster = Cluster(folder, 1)
     [node] = cluster.nodes
     folder.mkdir(exist_ok=True)

@@ -33,8 +33,8 @@ class FirstReleaseMiddleware:
         operation = next((methods[method] for methods in matches if method in methods), None)
         if operation is None:
             error = {"code": "METHOD_NOT_ALLOWED" if matches else "NOT_FOUND", "message": "no"}
-            body = {"success": False, "data": None, "error": error}
-            await JSONResponse(body, 405 if matches else 404)(scope, receive, send)
+            envelope = {"success": False, "data": None, "error": error}
+            await JSONResponse(envelope, 405 if matches else 404)(scope, receive, send)
             return
         start: Message = {}
         body = bytearray()

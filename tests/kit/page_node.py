@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -21,6 +21,10 @@ from tests.kit.charts import charts_of
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import pages_of
 from tests.kit.panels import panel_texts
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client.types import JobDocument
+    from engine.raft.pysync.status import RaftStatus
 
 URL = "http://127.0.0.1:9/run"
 BAD_GATEWAY = Response("Bad Gateway", 502)
@@ -69,7 +73,7 @@ class PageNode:
         """Make the node report the full status of a Raft leader with these peers."""
         api_node = self.api_node
 
-        def status(*_: object) -> dict[str, Any]:
+        def status(namespaces: object = None) -> dict[str, Any]:
             index = api_node.store.index
             raft = SimpleNamespace(
                 leader="chronos-1",
@@ -85,7 +89,7 @@ class PageNode:
                 is_voter=True,
             )
             described = describe(
-                raft=raft,
+                raft=cast("RaftStatus", raft),
                 view=api_node.store.view,
                 history=api_node.history,
                 own_address="chronos-1",
@@ -101,7 +105,7 @@ class PageNode:
         """Create a job that calls a URL every night, without retries."""
         job = {"name": name, "schedule": "30 2 * * *", "retry_policy": {"max_attempts": 1}}
         target = {} if "dispatch" in fields else {"webhook": {"url": URL}}
-        return self.client.jobs.create(job | target | fields)
+        return self.client.jobs.create(cast("JobDocument", job | target | fields))
 
     def start_run(self, job: Any) -> str:
         """Start a run of a job, and return its ID."""

@@ -44,13 +44,14 @@ class PaidRuns:
     All instances share one database, which holds only the runs of the latest instance.
     """
 
-    db: duckdb.DuckDBPyConnection | None = None
+    _shared_db: duckdb.DuckDBPyConnection | None = None
 
     def __init__(self, runs: Sequence[Run], *, attempts_gone: bool = False):
-        if PaidRuns.db is None:
-            PaidRuns.db = duckdb.connect(config={"threads": 1})
+        if PaidRuns._shared_db is None:
+            PaidRuns._shared_db = duckdb.connect(config={"threads": 1})
             for _, text in migrations():
-                PaidRuns.db.execute(text)
+                PaidRuns._shared_db.execute(text)
+        self.db = PaidRuns._shared_db
         self.db.execute("DELETE FROM executions; DELETE FROM attempts")
         self._add("executions", [self._execution(number, run) for number, run in enumerate(runs)])
         tries = [

@@ -59,7 +59,7 @@ def c_function(library, name, real=ctypes.CDLL.__getitem__):
 for module, prefixes in PREFIXES.items():
     for name in [name for name in vars(module) if name.startswith(prefixes)]:
         delattr(module, name)
-os.process_cpu_count = os.cpu_count
+vars(os)["process_cpu_count"] = os.cpu_count  # new in Python 3.13
 os.stat = stat
 ctypes.CDLL.__getitem__ = c_function
 sys.modules.pop("selectors", None)  # it has chosen `epoll`

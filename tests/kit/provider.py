@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlencode
 
 import httpx
@@ -44,7 +45,11 @@ def provider() -> Iterator[str]:
 def node_with_provider(data_dir: Path) -> Iterator[ServedNode]:
     """Yield a node with single sign-on, where the group `ops` has the operator role."""
     with provider() as issuer:
-        oidc = {"issuer": issuer, "client_id": "chronos", "client_secret": "known to both"}
+        oidc: dict[str, Any] = {
+            "issuer": issuer,
+            "client_id": "chronos",
+            "client_secret": "known to both",
+        }
         oidc["roles"] = {"operator": ["ops"]}
         auth = {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}], "oidc": oidc}
         settings = {"cluster": {"data_dir": str(data_dir)}, "auth": auth}
@@ -103,7 +108,13 @@ class Signer:
             "/keys": {"keys": [key | named]},
         }
 
-    def token(self, *, key: object = None, header: dict[str, str] | None = None, **said: object):
+    def token(
+        self,
+        *,
+        key: ec.EllipticCurvePrivateKey | None = None,
+        header: dict[str, str] | None = None,
+        **said: object,
+    ):
         """Return a token that is valid for one minute. `said` overrides the default claims."""
         now = int(time.time())
         claims = {"iss": self.url, "aud": "chronos", "sub": "ann", "iat": now, "exp": now + 60}

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from threading import RLock
 from types import SimpleNamespace
+from typing import TYPE_CHECKING, cast
 
 from app.features.search.embeddings import EmbeddingStore
 from app.features.search.finder import Finder
@@ -16,6 +17,9 @@ from engine.model.jobs.job import Job, JobSpec, Webhook
 from engine.model.runs.execution import Status
 from engine.state.state import State
 from engine.state.view import View
+
+if TYPE_CHECKING:
+    from engine.history.queries.history import Queries
 
 FOLDER = Path(__file__).parents[1] / "data/search"
 STAGING = 7
@@ -70,7 +74,7 @@ class SearchBench:
         view = View(known or state(), RLock())
         queries = SimpleNamespace(executions=lambda **_: ([], None, 0))
         self.finder = Finder(view, meanings or EmbeddingStore())
-        self.seen = SearchScope(view, queries, FULL_ACCESS, view.now_us)
+        self.seen = SearchScope(view, cast("Queries", queries), FULL_ACCESS, view.now_us)
 
     def results(self, question: str, limit: int = 5) -> list[SearchResult]:
         return self.finder.find(question, self.seen, limit).results

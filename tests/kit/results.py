@@ -59,7 +59,8 @@ def passed(root: Path, suite: str, fingerprints: dict[str, str]) -> dict[str, di
 def describe_failures(root: Path) -> Iterator[str]:
     """Yield a line for each module that has ever failed, and for each leaked process."""
     entries = read(root)
-    failures, verdicts = {}, {}
+    failures: dict[tuple[Any, Any], list[dict[str, Any]]] = {}
+    verdicts: dict[tuple[Any, Any], str] = {}
     for entry in entries:
         key = entry.get("module"), entry.get("suite")
         if "failed" in entry:

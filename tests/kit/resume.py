@@ -44,9 +44,10 @@ class Resumption:
 
     def __init__(self, config: pytest.Config):
         self._config, self._root, self._suite = config, config.rootpath, config.getoption("suite")
-        self._worker = getattr(config, "workerinput", {}).get("workerid")
+        worker_input = getattr(config, "workerinput", {})
+        self._worker = worker_input.get("workerid")
         if self._worker:
-            self._fingerprints, self._passed = config.workerinput["resume"]
+            self._fingerprints, self._passed = worker_input["resume"]
         else:
             tree = Fingerprints(self._root)
             results.begin(self._root, tree.source)

@@ -35,14 +35,14 @@ class ServedNode:
         # Accepted connections inherit this. Without it, each response waits for a delayed ACK.
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.url = f"http://127.0.0.1:{self.socket.getsockname()[1]}"
-        config = uvicorn.Config(
+        server_config = uvicorn.Config(
             seen(self.api_node.app),
             log_config=None,
             lifespan="off",
             ws="websockets-sansio" if websockets else "none",
             http=connection_limited_protocol(2_000),
         )
-        self.server = uvicorn.Server(config)
+        self.server = uvicorn.Server(server_config)
         self.thread = threading.Thread(target=self.server.run, args=([self.socket],), daemon=True)
         self.thread.start()
 

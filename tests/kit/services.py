@@ -766,6 +766,9 @@ SERVICES: dict[str, Service] = {
 class Peer:
     """A mock HTTP server that imitates one service at a time, selected with `expect`."""
 
+    received: tuple[str, dict[str, str], bytes]
+    """The path, headers and body of the latest request."""
+
     def __init__(self) -> None:
         self.service: Service | None = None
         self.faults: list[str] = []

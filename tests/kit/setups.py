@@ -447,6 +447,7 @@ def _each(setups, action):
 
 def _describe_node(node: Node) -> str:
     """Return whether a node has exited, and the first errors in its log, with their tracebacks."""
+    assert node.process is not None
     code = node.process.poll()
     state = "is running" if code is None else f"exited with code {code}"
     errors = list(dict.fromkeys(_logged_errors(node.log())))

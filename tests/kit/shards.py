@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 import re
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Callable
 from pathlib import Path
 
@@ -28,12 +28,12 @@ def assign_shards(
 ) -> dict[str, int]:
     """Return each module's shard, from 1 to `count`. The modules of a batch stay together."""
     record, modules = cpu_record.read(root), cpu_record.list_modules(root)
-    costs: Counter[str] = Counter()
+    costs: defaultdict[str, float] = defaultdict(float)
     for module in modules:
         seconds = record[module].get(suite, 0) if module in record else UNRECORDED_S.get(suite, 0)
         costs[batch_of(module)] += seconds + MODULE_S
     loads, shards = dict.fromkeys(range(1, count + 1), 0.0), {}
-    for batch, seconds in costs.most_common():
+    for batch, seconds in sorted(costs.items(), key=lambda cost: cost[1], reverse=True):
         shards[batch] = min(loads, key=loads.__getitem__)
         loads[shards[batch]] += seconds
     return {module: shards[batch_of(module)] for module in modules}

@@ -87,9 +87,15 @@ class KeyValueV1(KeyValue):
     def access(self, url: str) -> VaultAccess:
         ask = self.server.ask
         ask("POST", "sys/auth/kubernetes", type="kubernetes", fails=True)
-        settings = {"kubernetes_host": self.clouds.url, "disable_local_ca_jwt": True}
+        settings: dict[str, Any] = {
+            "kubernetes_host": self.clouds.url,
+            "disable_local_ca_jwt": True,
+        }
         ask("POST", "auth/kubernetes/config", token_reviewer_jwt="t", **settings)
-        names = {"bound_service_account_names": "*", "bound_service_account_namespaces": "*"}
+        names: dict[str, Any] = {
+            "bound_service_account_names": "*",
+            "bound_service_account_namespaces": "*",
+        }
         ask("POST", "auth/kubernetes/role/jobs", token_policies="jobs", **names)
         return VaultAccess("vault", url, "kubernetes", "jobs", self.clouds.service_account())
 
@@ -177,7 +183,7 @@ class Google(Peer):
         return VaultAccess("google", url, password=self.clouds.account(), project="p1")
 
     def put(self, value: str) -> None:
-        settings = {"replication": {"automatic": {}}}
+        settings: dict[str, Any] = {"replication": {"automatic": {}}}
         httpx.post(self.url, params={"secretId": self.path}, json=settings)
         text = json.dumps({"user": "ann", "password": value}).encode()
         body = {"payload": {"data": b64encode(text).decode()}}

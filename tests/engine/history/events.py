@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 from msgspec import UNSET, UnsetType, structs
 
@@ -100,7 +101,11 @@ class CurrentJobs:
 
 
 def committed(
-    index: int, kind: str, *events: Event, target: str = "", result: object = None
+    index: int,
+    kind: str,
+    *events: Event,
+    target: str = "",
+    result: Accepted | Rejected | None = None,
 ) -> Committed:
     return Committed(
         index=index,
@@ -109,8 +114,7 @@ def committed(
         kind=kind,
         target=target,
         events=events,
-        # sometimes a Rejected
-        result=result or Accepted(value=target or None),  # type: ignore[arg-type]
+        result=result or Accepted(value=target or None),
     )
 
 
@@ -128,7 +132,7 @@ def ended(
     trigger: Trigger = Trigger.SCHEDULE,
     at: int | None = None,
     report: AttemptReport | UnsetType = UNSET,
-) -> tuple[Event, Event]:
+) -> tuple[AttemptEnded, ExecutionEnded]:
     job = job or make_job()
     scheduled = NOON + index * SECOND if at is None else at
     execution = Execution(
@@ -170,7 +174,7 @@ def ended(
     )
 
 
-def make_finding(**fields: object) -> Finding:
+def make_finding(**fields: Any) -> Finding:
     finding = Finding(
         id="fin_1",
         job_id="job_1",
@@ -187,7 +191,7 @@ def make_finding(**fields: object) -> Finding:
         execution_id="exe_5_0",
         evidence="4 s, usual is 0.5 to 2 s",
     )
-    return replace(finding, **fields)  # type: ignore[arg-type]  # fields of a Finding
+    return replace(finding, **fields)
 
 
 def begun(index: int) -> Committed:
@@ -271,7 +275,7 @@ def story() -> list[Committed]:
     job, second_job = make_job(1), make_job(2)
     changed = make_job(1, version=2)
     off = make_job(2, enabled=False)
-    failed = {"outcome": AttemptOutcome.FAILED, "status": Status.FAILED}
+    failed: dict[str, Any] = {"outcome": AttemptOutcome.FAILED, "status": Status.FAILED}
     return [
         committed(
             1,
@@ -288,10 +292,9 @@ def story() -> list[Committed]:
         committed(3, "CreateJobs", JobCreated(job=second_job, next_us=NOON), target="job_2"),
         begun(4),
         committed(5, "RecordExecutions", *with_context(*ended(5, job=job, report=ONE_METRIC))),
-        # mixed keyword types
         committed(
             6, "RecordExecutions", *ended(6, job=job), *ended(6, 1, job=second_job, **failed)
-        ),  # type: ignore[arg-type]
+        ),
         committed(
             7,
             "UpdateJob",
@@ -318,6 +321,5 @@ def story() -> list[Committed]:
             FindingChanged(finding=make_finding(), job=changed),
         ),
         committed(11, "DeleteJob", JobDeleted(job=off), changed_replay(11), target="job_2"),
-        # mixed keyword types
-        committed(12, "RecordExecutions", *ended(12, job=changed, **failed), *flow(changed)),  # type: ignore[arg-type]
+        committed(12, "RecordExecutions", *ended(12, job=changed, **failed), *flow(changed)),
     ]

@@ -77,6 +77,7 @@ class DispatchHarness:
         self.results.clear()
         result = self.one(document)
         assert result.error == ""
+        assert isinstance(result.output, str)
         return parse_output(result.output)
 
 

@@ -19,7 +19,8 @@ from tests.kit.servers.http2 import Site
 def serving(folder: Path, *versions: str) -> Iterator[tuple[Site, Bench]]:
     """Yield a server with the given ALPN protocols and a worker that trusts it."""
     authority = Authority(folder / "certificates")
-    site = Site(*free_ports(1), authority.issue("site"), list(versions))
+    (port,) = free_ports(1)
+    site = Site(port, authority.issue("site"), list(versions))
     with contextlib.closing(site), working(ca_file=authority.file) as bench:
         yield site, bench
 

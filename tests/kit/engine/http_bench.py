@@ -46,7 +46,7 @@ class Bench:
         open_secret: OpenSecret = no_secrets,
         open_connection: OpenConnection = no_connections,
         reach: EgressPolicy | None = None,
-        **limits: int,
+        **limits: Any,
     ) -> None:
         self.results: list[AttemptResult] = []
         self.worker = Worker(

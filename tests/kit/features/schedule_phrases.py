@@ -16,7 +16,7 @@ URL = "https://example.com/run"
 def phrases(name: str) -> list[tuple[str, str, str]]:
     lines = (PHRASES / name).read_text("utf-8").splitlines()
     rows = [line.split("\t") for line in lines if not line.startswith("#")]
-    return [(phrase, schedule, *(zone or [""])) for phrase, schedule, *zone in rows]
+    return [(phrase, schedule, zone[0] if zone else "") for phrase, schedule, *zone in rows]
 
 
 def fires(schedule: str, zone: str) -> list[int]:
@@ -24,9 +24,10 @@ def fires(schedule: str, zone: str) -> list[int]:
     fire_times, fire_us = [], NOW
     read = parse_schedule(schedule, zone or "UTC")
     for _ in range(30):
-        fire_us = read.next_after(fire_us)
-        if fire_us is None:
+        next_us = read.next_after(fire_us)
+        if next_us is None:
             break
+        fire_us = next_us
         fire_times.append(fire_us)
     return fire_times
 

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import httpx
 
 from app.features.templates.calls import publish_yaml
 from tests.kit.fixtures.pages import Pages
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client.types import TemplateRequest
 
 HOOK = "https://hooks.slack.com/services/T0/B0/verysecretpath"
 CUSTOM_TEMPLATE = """
@@ -64,7 +67,10 @@ async def publish(client: httpx.AsyncClient, text: str, **params: str) -> httpx.
 def install_digest(pages: Pages, namespace: str) -> str:
     """Publish the first version of the custom template, and return the ID of a job from it."""
     publish_yaml(pages.client, custom_template(), namespace)
-    request = {"values": {"team": "emea", "token": "s3cret-token"}, "namespace": namespace}
+    request: TemplateRequest = {
+        "values": {"team": "emea", "token": "s3cret-token"},
+        "namespace": namespace,
+    }
     return pages.client.templates.install("reporting", "sales-digest", request)["id"]
 
 

@@ -51,6 +51,7 @@ class Cluster:
     def record(self, name: str, fires: list[int], minutes: float = 60, **columns: Any) -> Job:
         """Add finished runs to the history. They count as imported unless they have a version."""
         job = self.api_node.store.view.job(f"default/{name}")
+        assert job is not None
         assert self.api_node.history.wait_for(self.api_node.store.index, 60)
         values = {"job_id": job.id, "job_name": job.name, "namespace": "default", "attempts": 1}
         values |= {"status": "success", "trigger": "schedule", "job_version": 0, "lateness_ms": 0}

@@ -10,7 +10,8 @@ from app.cli.main import app as chronosctl
 from app.cli.serve import app as chronos
 from app.cli.serve import displayable_settings
 from app.config.load import PREFIX, load_config
-from app.features.mcp.server import TOOLS, describe_tool
+from app.features.mcp.server import describe_tool
+from app.features.mcp.tool import TOOLS
 from tests.kit.compatibility import ACCEPTS, RETURNS
 
 

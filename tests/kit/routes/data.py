@@ -59,7 +59,8 @@ class Data:
 
     async def fill(self, value: Any) -> Any:
         """Return a JSON value with its placeholders replaced."""
-        text, fresh = json.dumps(value), {}
+        text = json.dumps(value)
+        fresh: dict[str, Any] = {}
         for match in _PLACEHOLDER.finditer(text):
             placeholder, name, argument = match[0], match[1], match[2]
             resolved = fresh if name.startswith("new_") else self._shared

@@ -100,7 +100,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        headers = {name.lower(): ", ".join(self.headers.get_all(name)) for name in self.headers}
+        headers = {name.lower(): ", ".join(self.headers.get_all(name, [])) for name in self.headers}
         self.server.received.append(request := Received(self.path, headers, body))
         status, document = self.server.respond(request)
         is_text = isinstance(document, str)

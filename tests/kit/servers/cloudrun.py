@@ -137,10 +137,10 @@ class CloudRun:
             if request.command == "POST" and suffix == ":run":
                 return self._run(name, job, body)
             if listed and not execution:
-                matched = [
+                executions = [
                     candidate for candidate in self.executions.values() if candidate["job"] == job
                 ]
-                return 200, self._page(matched[::-1], "executions", parse_qs(url.query))
+                return 200, self._page(executions[::-1], "executions", parse_qs(url.query))
             record = self.executions.get(f"{name}/executions{execution}")
             if record is None:
                 return _error_response(
@@ -191,7 +191,9 @@ class CloudRun:
 
     def _tasks(self, execution: dict[str, Any], job: str) -> list[dict[str, Any]]:
         """Return tasks that all succeed but the last. Zeros are omitted, as in Google's JSON."""
-        tasks = [{"index": number} if number else {} for number in range(execution["taskCount"])]
+        tasks: list[dict[str, Any]] = [
+            {"index": number} if number else {} for number in range(execution["taskCount"])
+        ]
         if end := self.jobs[job]:
             status = {"code": 2, "message": end.message}
             tasks[-1]["lastAttemptResult"] = {"exitCode": end.code, "status": status}

@@ -118,7 +118,7 @@ class Clouds:
         form = {name: values[0] for name, values in parse_qs(body).items()}
         if path == "/token":
             try:
-                options = {"algorithms": ["RS256"], "audience": f"{self.url}/token"}
+                options: dict[str, Any] = {"algorithms": ["RS256"], "audience": f"{self.url}/token"}
                 claims = jwt.decode(form["assertion"], self._key.public_key(), **options)
                 good = claims["iss"] == ACCOUNT
                 if good and (audience := claims.get("target_audience")):

@@ -15,6 +15,7 @@ def program(name: str, *packages: str, alone: bool = True) -> str:
     conda = shutil.which("micromamba")
     require(file.exists() or conda is not None, f"micromamba to install {' and '.join(packages)}")
     if not file.exists():
+        assert conda is not None
         arguments = ["create", "-y", "-q", "-p", str(folder), "-c", "conda-forge"]
         arguments += ["--no-deps"] if alone else []
         subprocess.run([conda, *arguments, *packages], check=True)

@@ -182,7 +182,7 @@ class Machine:
         shutil.chown(folder, group=_CRONTAB_GID)
         folder.chmod(0o1730)
         # Bubblewrap ignores the program's setuid or setgid bit, so setpriv has to stand in for it.
-        ids = ("--ruid", uid, "--regid", uid)
+        ids: tuple[str | int, ...] = ("--ruid", uid, "--regid", uid)
         if not self.is_cronie:
             ids = ("--reuid", uid, "--rgid", uid, "--egid", _CRONTAB_GID)
         as_user = ("/usr/bin/setpriv", *map(str, ids), "--clear-groups", "/opt/crontab")
@@ -343,13 +343,15 @@ def read_mail(record: Path) -> dict[str, object]:
     pairs, names = getopt.getopt((record / "arguments").read_text().splitlines(), "B:F:f:io:t")
     options = dict(pairs)
     recipients = headers["To"] if "-t" in options else ",".join(names)
+    body = message.get_payload(decode=True)
+    assert isinstance(body, bytes)
     return {
         "user": (record / "user").read_text().strip(),
         "recipients": recipients.replace(",", " ").split(),
         "sender": options.get("-f"),
         "from": headers["From"],
         "subject": str(message["Subject"]),
-        "body": message.get_payload(decode=True).decode(),
+        "body": body.decode(),
     }
 
 

@@ -23,7 +23,7 @@ class Site:
 
     def __init__(self, port: int, files: tuple[Path, Path], versions: list[str]):
         self.url = f"https://127.0.0.1:{port}"
-        command = [sys.executable, "-P", __file__, str(port), *files, *versions]
+        command: list[str | Path] = [sys.executable, "-P", __file__, str(port), *files, *versions]
         self._process = subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1
         )

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import threading
 from dataclasses import dataclass
+from typing import Any
 from urllib.parse import parse_qs, unquote, urlsplit
 
 from app.features.templates.instances import job_from_template
@@ -23,7 +24,7 @@ class RemoteJob:
     """A submitted job. It runs until it has a `result`."""
 
     run: str
-    document: dict
+    document: dict[str, Any]
     result: str = ""
     message: str = ""
     log: str = ""

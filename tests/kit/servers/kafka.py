@@ -150,7 +150,9 @@ def messages(port: int, topic: str = TOPIC) -> Iterator[Message]:
         while end and (message := reading.poll(30)) is not None:
             assert message.error() is None, message.error()
             yield message
-            if message.offset() >= end - 1:
+            offset = message.offset()
+            assert offset is not None
+            if offset >= end - 1:
                 break
     finally:
         reading.close()

@@ -166,6 +166,7 @@ class Kubelet:
 
         terminating, log = asyncio.create_task(terminate()), self._logs.logs[key]
         try:
+            assert process.stdout
             while part := await process.stdout.read(65_536):
                 log.write(part)
             code = await process.wait()

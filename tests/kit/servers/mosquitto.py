@@ -53,7 +53,9 @@ class MqttBroker:
 
     def _take(self, _client: Client, _data: Any, message: MQTTMessage) -> None:
         assert message.properties
-        self._taken.append(dict(message.properties.UserProperty)["Idempotency-Key"])
+        # Paho creates the attributes of `Properties` at run time, and does not declare them.
+        pairs = message.properties.UserProperty  # type: ignore[attr-defined]
+        self._taken.append(dict(pairs)["Idempotency-Key"])
 
     def _note(self, *_: Any) -> None:
         self._answered.set()

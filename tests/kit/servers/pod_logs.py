@@ -60,7 +60,7 @@ class LogServer(ThreadingHTTPServer):
 
     def __init__(self, certificate: tuple[Path, Path]):
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.logs = defaultdict[tuple[str, str], ContainerLog](ContainerLog)
+        self.logs = defaultdict[tuple[str, ...], ContainerLog](ContainerLog)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(*certificate)
         self.socket = context.wrap_socket(self.socket, server_side=True)
@@ -68,10 +68,13 @@ class LogServer(ThreadingHTTPServer):
 
 
 class _Handler(BaseHTTPRequestHandler):
+    server: LogServer
+
     def do_GET(self) -> None:
         url = urlsplit(self.path)
         with suppress(OSError):  # a client that follows the log may disconnect
             if url.path.startswith("/exec/"):
+                assert self.server.serve_exec
                 self.server.serve_exec(self)
                 return
             self.send_response(200)

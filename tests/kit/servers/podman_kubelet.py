@@ -89,6 +89,7 @@ class PodmanKubelet(Kubelet):
             await self._spawn("logs", "-f", name),
         )
         try:
+            assert process.stdout
             while part := await process.stdout.read(65_536):
                 log.write(part)
             return int(await self._ask("wait", name))
@@ -114,7 +115,7 @@ class PodmanKubelet(Kubelet):
         request.end_headers()
         options = ["--interactive"] if "input" in query else []
         command = self._podman.command("exec", *options, name, *query["command"])
-        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+        pipes: dict[str, Any] = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
         with subprocess.Popen(command, env=self._podman.environment, bufsize=0, **pipes) as process:
             _ExecSession(request, process).serve()
 
@@ -128,6 +129,8 @@ class _ExecSession:
     def serve(self) -> None:
         threading.Thread(target=self._pass_input, daemon=True).start()
         try:
+            assert self._process.stdout
+            assert self._process.stderr
             self._send(1, b"")
             while data := self._process.stdout.read(32_768):
                 self._send(1, data)
@@ -144,10 +147,12 @@ class _ExecSession:
 
     def _pass_input(self) -> None:
         protocol = Protocol(Side.SERVER)
+        assert self._process.stdin
         with suppress(OSError, ValueError), self._process.stdin as stdin:
             while data := self._request.connection.recv(65_536):
                 protocol.receive_data(data)
                 for frame in protocol.events_received():
+                    assert isinstance(frame, Frame)
                     stdin.write(frame.data[1:])
 
 

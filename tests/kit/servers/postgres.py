@@ -22,7 +22,12 @@ class _Postgres(Server):
     """A server that waits for `pg_isready`, since the port opens before logins work."""
 
     def _listens(self) -> bool:
-        command = [Path(self._command[0]).with_name("pg_isready"), "-h", "127.0.0.1", "-p"]
+        command: list[str | Path] = [
+            Path(self._command[0]).with_name("pg_isready"),
+            "-h",
+            "127.0.0.1",
+            "-p",
+        ]
         return super()._listens() and not subprocess.call(
             [*command, str(self.port)], stdout=DEVNULL
         )
@@ -86,7 +91,16 @@ def standby(primary: Server, password: str) -> Iterator[Server]:
         if user:
             shutil.chown(folder, user, user)
         login = f"host=127.0.0.1 port={primary.port} user={USER} password={password}"
-        copy = [program.with_name("pg_basebackup"), "-d", login, "-D", "data", "-RN", "-c", "fast"]
+        copy: list[str | Path] = [
+            program.with_name("pg_basebackup"),
+            "-d",
+            login,
+            "-D",
+            "data",
+            "-RN",
+            "-c",
+            "fast",
+        ]
         subprocess.run(copy, check=True, cwd=folder, user=user, group=user)
         command = [str(program), "-D", "data", "-h", "127.0.0.1", "-p", str(port), "-k", ""]
         server = _Postgres(command, port, folder, user=user).start()

@@ -113,7 +113,7 @@ class RabbitBroker:
         self._loop.run(each(messages, self._put, at_once))
 
     def declare_stream(self, name: str) -> None:
-        arguments = {"x-queue-type": "stream"}
+        arguments: dict[str, Any] = {"x-queue-type": "stream"}
         self._loop.run(self._channel.queue_declare(name, durable=True, arguments=arguments))
 
     def publish_to(self, queue: str, headers: Headers) -> None:
@@ -127,7 +127,8 @@ class RabbitBroker:
             app_id="chronos",
             delivery_mode=2,
         )
-        await self._channel.basic_publish(
+        # `Channel` accepts `wait`, but `AbstractChannel` does not declare it.
+        await self._channel.basic_publish(  # type: ignore[call-arg]
             BODY.encode(), routing_key=queue, properties=properties, mandatory=True, wait=False
         )
 

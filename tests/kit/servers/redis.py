@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import redis
 
@@ -56,12 +56,13 @@ class RedisBroker:
         return int(self._client.xlen(STREAM))
 
     def kept(self) -> list[str]:
-        entries = self._client.xrange(STREAM)
+        entries = cast(list[tuple[bytes, dict[bytes, bytes]]], self._client.xrange(STREAM))
         return [fields[b"Idempotency-Key"].decode() for _, fields in entries]
 
     def publish(self, messages: Sequence[Headers], at_once: int) -> None:
         async def put(headers: Headers) -> None:
-            await self._bare.xadd(STREAM, {**headers, "body": BODY})
+            fields: dict[Any, Any] = {**headers, "body": BODY}
+            await self._bare.xadd(STREAM, fields)
 
         self._loop.run(each(messages, put, at_once))
 

@@ -43,7 +43,7 @@ class Sshd(Server):
 
     def fingerprint(self, kind: str = "ed25519") -> str:
         """Return the fingerprint of the host key of the given type."""
-        command = ["ssh-keygen", "-lf", self.folder / f"host_{kind}.pub"]
+        command: list[str | Path] = ["ssh-keygen", "-lf", self.folder / f"host_{kind}.pub"]
         return subprocess.check_output(command, text=True).split()[1]
 
 
@@ -62,7 +62,16 @@ def sshd(folder: Path, password: str, *lines: str) -> Sshd:
     if os.geteuid() == 0:
         Path("/run/sshd").mkdir(exist_ok=True)  # normally created by the system service
     for kind in KINDS:
-        key = ["ssh-keygen", "-q", "-t", kind, "-N", "", "-f", folder / f"host_{kind}"]
+        key: list[str | Path] = [
+            "ssh-keygen",
+            "-q",
+            "-t",
+            kind,
+            "-N",
+            "",
+            "-f",
+            folder / f"host_{kind}",
+        ]
         subprocess.run(key, check=True)
     settings = SETTINGS.format(port=port, folder=folder, lines="\n".join(lines))
     (folder / "sshd_config").write_text(settings)
