@@ -5,6 +5,15 @@
 copy=${DESTINATION:?}
 mirror_files=0 mirror_bytes=0 created_at= is_missing=false
 
+# The source is measured without these options, so they could hide that the copy is incomplete.
+for option in "${extra_options[@]}"; do
+  case $option in
+    -n | --dry-run) fail "Remove $option from extra_options, because nothing would be copied." ;;
+    --exclude* | --include* | --filter* | --files-from* | --m[ai][xn]-[sa]* | --one-file-system | --cvs-exclude | -[fFxC])
+      ! $DELETE || fail "With delete, the option $option could hide a loss of files. Remove it from extra_options, and use exclude." ;;
+  esac
+done
+
 # The mounts of another machine cannot be seen, but the last copy vanishes with its disk.
 require_earlier_copy() {
   if ((MIN_SIZE_PERCENT > 0)) && is_mirror_empty; then

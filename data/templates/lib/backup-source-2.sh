@@ -97,6 +97,35 @@ compare_sources() {
     before=$(read_note "files in $source")
     if [ -n "$before" ] && ((before >= 5 || count == 0)); then compare "files from $source" "$count" "$before"; fi
   done <<<"$source_counts"
+  compare_mounts
+}
+
+# Prints the mount points that can hold data, on Linux.
+list_mounts() {
+  local mount type
+  [ -r /proc/self/mounts ] || return 0
+  while read -r _ mount type _; do
+    [[ $type =~ ^(overlay|squashfs|nsfs|proc|sysfs|dev.*|cgroup.*)$ ]] || printf '%b\n' "${mount//\\/\\0}"
+  done </proc/self/mounts
+}
+
+mounts_in_source() (
+  enter_source
+  while IFS= read -r mount; do
+    if is_in_source "${mount%/*}" && [ -n "$(ls -A "$mount" 2>/dev/null)" ]; then echo "$mount"; fi
+  done <<<"$(list_mounts)"
+)
+
+# A disk that is no longer mounted leaves an empty directory, which the total may not reveal.
+compare_mounts() {
+  local mount
+  ((MIN_SIZE_PERCENT > 0)) || return 0
+  while IFS= read -r mount; do
+    if [[ ! -d $mount || -n $(ls -A "$mount" 2>/dev/null) ]] || grep -qxF "$mount" <<<"$(list_mounts)"; then continue; fi
+    # The disk may be excluded.
+    [ -n "$(enter_source; find_in_source -samefile "$mount" -print)" ] || continue
+    shrinkage="lacks $mount, which is no longer mounted"
+  done <<<"$(read_note mounts)"
 }
 
 compare_parts() { compare_sources; }
@@ -106,6 +135,7 @@ note_parts() {
   while read -r count source; do
     if [ -n "$source" ]; then write_note "files in $source" "$count"; fi
   done <<<"$source_counts"
+  write_note mounts "$(mounts_in_source)"
 }
 
 # Sets `outside_links` to the symbolic links that lead to data outside the source, one on each line.

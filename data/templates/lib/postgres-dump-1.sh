@@ -3,7 +3,7 @@ DATABASE=$PGDATABASE dump_extension=dump
 if [ "$DATABASE" = '*' ]; then export PGDATABASE=postgres; fi
 scratch=chronos_restore_check_$job_hash
 unprivileged=(--no-owner --no-privileges --no-publications --no-subscriptions --no-tablespaces)
-verify_advice="Give the user the missing privilege, or set check_host to a server that can restore it."
+verify_advice="If the error is about a privilege, grant it to the user, or set check_host to a server that can restore it."
 administrator=postgres is_superuser=false is_standby=false may_restore=$RESTORE_CHECK
 
 is_true() { [ "$(sql "SELECT $1")" = t ]; }

@@ -456,6 +456,27 @@ def test_the_total_does_not_hide_the_loss_of_a_small_source(job, subject):
     assert not is_mirror or [*subject.destination.rglob("app.conf")]
 
 
+@only(Tar, Rsync)
+def test_a_disk_inside_the_source_that_is_no_longer_mounted(job, subject):
+    disk = subject.source / "data disk"
+    disk.mkdir()
+    subprocess.run(["mount", "-ttmpfs", "disk", disk], check=True)
+    try:
+        (disk / "upload").write_text("text")
+        job.change(**{"delete": True} if isinstance(subject, Rsync) else {}).run()
+    finally:
+        subprocess.run(["umount", "--lazy", disk], check=True)
+    job.fails("no longer mounted")
+    assert isinstance(subject, Tar) or [*subject.destination.rglob("upload")]
+    job.run(accept_change=True)
+    job.run()
+
+
+@only(Rsync)
+def test_a_mirror_that_deletes_takes_no_filter_that_it_cannot_measure(job):
+    job.change(delete=True, extra_options="--max-size=1m").fails("use exclude")
+
+
 @only(Tar)
 def test_the_check_finds_an_unreadable_file(node, subject):
     give_to("nobody", subject.root)
