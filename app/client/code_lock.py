@@ -41,6 +41,10 @@ _SCRIPT: Final = re.compile(r"""[^\s"'=;&|()<>]+\.py\b""")
 _QUOTED_SCRIPT: Final = re.compile(r"""["']([^\n"']+\.py)["']""")
 _INCLUDE: Final = re.compile(r"^\s*(?:-r|-c|--requirement|--constraint)[ =]*(\S+)", re.MULTILINE)
 _OWN_TABLE: Final = "\n[tool.chronos]\n"
+_EXPORT_COMMANDS: Final = {
+    "poetry.lock": "poetry export --output requirements.txt",
+    "pdm.lock": "pdm export --prod --output requirements.txt",
+}
 EXPORT_OPTIONS: Final = ("--no-dev", "--no-emit-project", "--no-emit-package", "chronos-client")
 
 
@@ -87,6 +91,11 @@ def lock_of(
     """
     declaration = _declaration(folder, names, commands)
     if any(map(notebook_of, commands)):
+        if declaration.source == "pylock.toml" and '"papermill"' not in declaration.text:
+            reason = "pylock.toml lacks the packages that run a notebook"
+            raise InvalidDocument(
+                [Problem("code", reason, f"add {' and '.join(NOTEBOOK_PACKAGES)}")]
+            )
         declaration = declaration._replace(
             requirements=declaration.requirements + NOTEBOOK_PACKAGES
         )
@@ -210,8 +219,15 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
     text = json.dumps([project.get("dependencies"), tools.get("uv")], default=str)
     for name in ("uv.lock", "pylock.toml"):
         if name in names:
-            return Declaration(name, text + read_text(folder, name), (), python)
-    if project.get("dependencies"):
+            lock = read_text(folder, name)
+            python = python or str(parse_toml(lock, name).get("requires-python", ""))
+            return Declaration(name, text + lock, (), python)
+    # Resolving the dependencies anew would ignore the versions that the project has locked.
+    other_lock, export = _other_lock(folder, names) if project.get("dependencies") else ("", "")
+    if other_lock and "requirements.txt" not in names:
+        reason = f"the project's versions are locked in {other_lock}, which cannot be used here"
+        raise InvalidDocument([Problem("code", reason, f"in the job's folder, run: {export}")])
+    if project.get("dependencies") and not other_lock:
         return Declaration("pyproject.toml", text, (), python)
     if "requirements.txt" in names:
         return Declaration(
@@ -224,6 +240,21 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
         hint = "export them to requirements.txt; an empty one uses no packages"
         raise InvalidDocument([Problem("code", reason, hint)])
     return Declaration(requires_python=python)
+
+
+def _other_lock(folder: Path, names: Collection[str]) -> tuple[str, str]:
+    """Return a lock of another tool or of a uv workspace, and the command that exports it."""
+    for name, export in _EXPORT_COMMANDS.items():
+        if name in names:
+            return name, export
+    for parent in folder.resolve().parents:
+        has_files = all((parent / name).is_file() for name in ("uv.lock", "pyproject.toml"))
+        if has_files and "[tool.uv.workspace]" in read_text(parent, "pyproject.toml"):
+            return (
+                "its workspace's uv.lock",
+                "uv export --no-dev --no-emit-workspace -o pylock.toml",
+            )
+    return "", ""
 
 
 def _inline_metadata(folder: Path, scripts: Iterable[str]) -> Iterator[dict[str, Any]]:

@@ -28,6 +28,7 @@ from engine.history.queries.workflow_steps import run_of
 from engine.model.credentials.literal_secrets import literal_secrets
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.coverage import dates_of_run
+from engine.model.jobs.job import TEMPLATE_TAG
 from engine.model.runs.cause import LOG_METHODS
 from engine.model.runs.context import RunContext
 from engine.model.runs.sealed import shown_inputs
@@ -105,7 +106,10 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         job=f"{run['namespace']}/{run['job_name']}",
         host=server if target.scheme == "ssh" else run["node_id"],
         user=options.get("user", ""),
-        command=shown_command(options.get("run", "")),
+        # The script of a template begins with its libraries, which say nothing about the run.
+        command=""
+        if job and TEMPLATE_TAG in job.spec.tags
+        else shown_command(options.get("run", "")),
         url=target.geturl() if has_url else "",
         date=str(dates.date_of(context.fire_us, context.original_us)) if context.fire_us else "",
         timezone=zone,

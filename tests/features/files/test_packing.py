@@ -155,6 +155,16 @@ def test_a_new_package_leaves_the_others_at_their_versions(tmp_path, index):
     assert locked(tmp_path, earlier=[earlier]) == {"httpx": "1.0", "tiny": "1.0"}
 
 
+def test_the_export_of_another_lock_decides(tmp_path, index):
+    index.publish("tiny", "2.0")
+    workspace = {"pyproject.toml": "[tool.uv.workspace]", "uv.lock": ""}
+    write_files(tmp_path, workspace | {"job/pyproject.toml": PROJECT})
+    with pytest.raises(InvalidDocument, match="uv export"):
+        locked(tmp_path / "job")
+    write_files(tmp_path, {"job/requirements.txt": "tiny==1.0"})
+    assert locked(tmp_path / "job") == {"tiny": "1.0"}
+
+
 def test_the_users_own_lock_decides(tmp_path, index):
     write_files(tmp_path, {"pyproject.toml": PROJECT})
     subprocess.run([find_uv(), "lock", "--quiet"], cwd=tmp_path, check=True)
@@ -172,6 +182,7 @@ def test_the_users_own_lock_decides(tmp_path, index):
         ({"requirements.txt": "pandsa"}, "pandsa"),
         ({"pyproject.toml": "[project"}, "pyproject.toml"),
         ({"environment.yml": "dependencies: [pandas]"}, "export them to requirements.txt"),
+        ({"pyproject.toml": PROJECT, "poetry.lock": ""}, "poetry export"),
     ],
 )
 def test_packages_that_cannot_be_locked_are_refused(tmp_path, index, files, cause):

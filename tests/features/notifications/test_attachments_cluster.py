@@ -115,3 +115,12 @@ def test_a_service_of_apprise_gets_the_file_or_else_the_message_without_it(proje
         project.succeed("chat")
         wait_for(lambda: len(api.requests) == 3, what="the message without its file")
         assert "refused c.txt" in json.loads(api.requests[2].body)["message"]
+
+
+def test_an_empty_file_does_not_hold_back_a_message_of_apprise(project):
+    with scripted_api(lambda _: ApiResponse(200, {})) as api:
+        address = api.url.replace("http:", "json:")
+        setup(project, "empty", address, 'touch "$CHRONOS_FILES/a.csv"', ["a.csv"])
+        project.succeed("empty")
+        wait_for(lambda: api.requests, what="the message")
+    assert "not attached: a.csv" in json.loads(api.requests[0].body)["message"]

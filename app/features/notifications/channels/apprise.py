@@ -100,6 +100,9 @@ def send(address: str, note: NotificationContent) -> None:
     if missing_extra := lacks("notify"):
         raise Undelivered(missing_extra)
     files = tuple(file for file in note.attachments if not file.is_mail_only)
+    if empty := [file.name for file in files if not file.data]:  # Apprise would send nothing at all
+        note = note._replace(text=f"{note.text}\n\nEmpty, and not attached: {', '.join(empty)}")
+        files = tuple(file for file in files if file.data)
     for url, kind in _calls(address, note):
         try:
             _run(_request(url, kind, note, files))
