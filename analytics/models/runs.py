@@ -26,7 +26,7 @@ _OPTIONAL_ARRAYS: Final = {
     "is_scheduled": np.bool_,
     "is_repeat": np.bool_,
     "is_replaced": np.bool_,
-    "entry": np.int32,
+    "item": np.int32,
     "run_counts": np.int64,
     "failure_counts": np.int64,
 }
@@ -53,7 +53,7 @@ class Runs:
             it started all of them.
         is_repeat: whether it is a rerun or a backfill, which only the series of metrics have.
         is_replaced: whether such a run has since given it another value.
-        entry: identifies a step's work among the entries of its fan-out; 0 if it is no step.
+        item: the index of a metric's run in the list of its fan-out, or -1.
         run_counts, failure_counts: if each element stands for an hour, the number of its runs and
             of its failed runs.
         metric: if set, these are the successful runs with this metric, and `duration_ms` holds its
@@ -75,7 +75,7 @@ class Runs:
     is_scheduled: NDArray[np.bool_] | None = None
     is_repeat: NDArray[np.bool_] | None = None
     is_replaced: NDArray[np.bool_] | None = None
-    entry: NDArray[np.int32] | None = None
+    item: NDArray[np.int32] | None = None
     run_counts: NDArray[np.int64] | None = None
     failure_counts: NDArray[np.int64] | None = None
     metric: str = ""
@@ -103,20 +103,18 @@ class Runs:
         return [others, scheduled] if has_ceased else [scheduled, others]
 
     def current_values(self) -> Runs:
-        """Return one value of a metric for each fire time, after all repeats of its work."""
-        runs = self._with_repeats_applied()
-        is_reported = bool(self.metric) and self.metric not in BUILT_IN_METRICS
-        return runs._with_entries_combined() if is_reported else runs
+        """Return a reported metric's one value for each fire time, after all repeats."""
+        if not (self.metric and len(self)) or self.metric in BUILT_IN_METRICS:
+            return self
+        return self._with_repeats_applied()._with_entries_combined()
 
     def _with_repeats_applied(self) -> Runs:
         """Return the first run of each piece of work, with the ID and value of its latest."""
-        if self.is_repeat is None or self.entry is None or not len(self):
+        if self.is_repeat is None or self.is_scheduled is None or self.item is None:
             return self
-        order = np.lexsort((self.entry, self.at_us))  # stable, so the latest run comes last
-        is_first = np.append(
-            True, (np.diff(self.at_us[order]) != 0) | (np.diff(self.entry[order]) != 0)
-        )
-        first, latest = order[is_first], order[np.append(is_first[1:], True)]
+        order = np.lexsort((self.item, self.at_us))  # stable, so the latest run comes last
+        is_other_work = (np.diff(self.at_us[order]) != 0) | (np.diff(self.item[order]) != 0)
+        first, latest = order[np.append(True, is_other_work)], order[np.append(is_other_work, True)]
         is_replaced = self.duration_ms[latest] != self.duration_ms[first]
         runs = replace(
             self.only(first),
@@ -124,12 +122,9 @@ class Runs:
             ids=np.where(is_replaced, self.ids[latest], self.ids[first]),
             duration_ms=self.duration_ms[latest],
         )
-        # A repeat stands alone if the first run failed. That of a manual run is as little typical
-        # as the manual run itself.
-        is_regular_work = (self.entry != 0) | (
-            self.is_scheduled if self.is_scheduled is not None else True
-        )
-        return runs.only((~self.is_repeat | is_regular_work)[first])
+        # A repeat stands alone if the first run failed, or if that was a manual run, which is left
+        # out because it often does different work.
+        return runs.only((~self.is_repeat | self.is_scheduled)[first])
 
     def _with_entries_combined(self) -> Runs:
         """Return the mean of a fan-out's entries, or the entry that is furthest beyond a bound."""

@@ -121,9 +121,9 @@ def read_series(console: Console, job_id: str, period: TimeRange | None = None) 
 def series_of(metric: types.MetricSummary) -> Series:
     """Return a metric's values, with the mean of the entries for each fire time of a fan-out."""
     name, values = metric["name"], metric["latest"]
-    by_time: dict[str, dict[str, types.MetricValue]] = defaultdict(dict)
+    by_time: dict[str, dict[int | None, types.MetricValue]] = defaultdict(dict)
     for value in values:  # newest first, so each entry keeps the value of its latest repeat
-        by_time[value["scheduled_time"]].setdefault(value.get("step_work", ""), value)
+        by_time[value["scheduled_time"]].setdefault(value.get("item"), value)
     groups = [[*entries.values()] for entries in by_time.values()]
     if all(len(entries) == 1 for entries in groups):
         return Series(name, values)

@@ -35,7 +35,7 @@ _NUMBERS: Final = {
     "follows_experiment": np.bool_,
     "is_scheduled": np.bool_,
     "is_repeat": np.bool_,
-    "entry": np.int32,
+    "item": np.int32,
 }
 
 
@@ -80,7 +80,7 @@ class JobHistory:
             follows_experiment=records["follows_experiment"].copy(),
             is_scheduled=records["is_scheduled"].copy(),
             is_repeat=records["is_repeat"].copy(),
-            entry=records["entry"].copy(),
+            item=records["item"].copy(),
         )
 
 

@@ -84,8 +84,8 @@ def _current_runs(services: Services, job: Job, ended: Ended) -> list[str]:
     """Return the ID of the latest successful run of each period, or of each of its entries."""
     runs, dates = services.queries.measured_runs(job.id, ended.ended_since), job.dates
     by_period = {
-        (dates.position_of(fire_us, services.view.original_time(job, fire_us)), entry): run_id
-        for run_id, fire_us, entry in runs
+        (dates.position_of(fire_us, services.view.original_time(job, fire_us)), item): run_id
+        for run_id, fire_us, item in runs
     }
     return [*by_period.values()]
 
@@ -115,9 +115,9 @@ def _metrics(services: Services, job: Job, ended: Ended, most: int) -> list[Metr
                     "value": value,
                     "date": date_of(at_us),
                     "is_repeat": is_repeat,
-                    "step_work": step_work,
+                    "item": item,
                 }
-                for at_us, run_id, value, is_repeat, step_work in latest
+                for at_us, run_id, value, is_repeat, item in latest
             ],
         }
         for name, count, lowest, (p50, p95), highest, latest in rows

@@ -73,8 +73,8 @@ class MetricValue(ResponseModel):
     """The first day of the period that the job `covers`, or else the date of `scheduled_time`."""
     is_repeat: NotRequired[bool]
     """Whether the run repeated or repaired an earlier fire time."""
-    step_work: NotRequired[str]
-    """For a step, a key that its repeats share. Each entry of a fan-out has its own."""
+    item: NotRequired[int | None]
+    """The run's index in the list of its fan-out step, or null if it has none."""
 
 
 class MetricSummary(ResponseModel):

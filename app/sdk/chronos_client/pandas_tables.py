@@ -5,6 +5,7 @@ That is any label that is not a text, and any column of Python objects or of unu
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import date
 from decimal import Decimal
 from importlib import import_module
@@ -79,7 +80,8 @@ def read_table(path: Path, rest: dict[str, Any]) -> Any:
     if names := rest["index_names"]:
         frame = frame.set_index([*range(len(names))]).rename_axis(names)
     if rest["frequency"] and not isinstance(frame.index, pandas.PeriodIndex):
-        frame.index.freq = rest["frequency"]
+        with suppress(ValueError):  # the name of a frequency lacks its holidays, for example
+            frame.index.freq = rest["frequency"]
     if len(rest["label_names"]) > 1:
         frame.columns = pandas.MultiIndex.from_tuples(rest["labels"], names=rest["label_names"])
     else:

@@ -51,18 +51,25 @@ def save(value: object, name: str, folder: Path) -> dict[str, float]:
     }
     if len(numbers) > METRICS_MAX:  # a large mapping is data
         return {}
-    metrics = {_metric_name(key): number for key, number in numbers.items()}
-    return {key: number for key, number in metrics.items() if _METRIC_NAME.fullmatch(key)}
+    metrics = {key: number for key, number in numbers.items() if _METRIC_NAME.fullmatch(key)}
+    for key in [key for key in numbers if key not in metrics]:
+        if _METRIC_NAME.fullmatch(plain := _metric_name(key)) and plain not in metrics:
+            metrics[plain] = numbers[key]
+        else:
+            sys.stderr.write(
+                f"{key!r} is not a metric, because it has no name of its own in ASCII\n"
+            )
+    return metrics
 
 
 def _metric_name(key: str) -> str:
     """Return a key with only those characters that the name of a metric may have.
 
-    >>> [_metric_name(key) for key in ("F1 score", "rmse (test)", "précision", "val/auc")]
-    ['F1_score', 'rmse_test', 'precision', 'val/auc']
+    >>> [_metric_name(key) for key in ("F1 score", "rmse (test)", "précision", "7d")]
+    ['F1_score', 'rmse_test', 'precision', '_7d']
     """
     plain = unicodedata.normalize("NFKD", key).encode("ascii", "ignore").decode()
-    return "_".join(re.findall(r"[\w./@-]+", plain))
+    return re.sub(r"^(?=\d)", "_", "_".join(re.findall(r"[\w./@-]+", plain)))
 
 
 def load(folder: Path) -> Any:

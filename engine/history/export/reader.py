@@ -76,6 +76,7 @@ class SegmentReader:
 
         def fetch_metrics(db: duckdb.DuckDBPyConnection) -> pa.Table:
             self._create_view(db, "run_metrics")
+            self._create_view(db, "workflow_steps")
             return read_job_metrics(db, job_ids, most, **options)
 
         return self._query(fetch_metrics)

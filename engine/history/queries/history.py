@@ -244,8 +244,8 @@ class Queries(RunQueries):
 
     def measured_runs(
         self, job_id: JobId, since_us: Instant | None
-    ) -> list[tuple[str, Instant, str]]:
-        """Return the ID, fire time and entry of each successful run, in the order of their ends."""
+    ) -> list[tuple[str, Instant, int | None]]:
+        """Return the ID, fire time and fan-out index of each success, as they ended."""
         values = {"job_id": job_id, "ended_since": since_us}
         return fetch_all(self._history, sql("measured_runs"), values)
 

@@ -2,9 +2,8 @@
 -- $most values, newest first. Manual runs count too, so that a new metric shows as soon as a user tries it.
 -- $ids, a JSON list, limits this to some of the runs.
 WITH runs AS (
-    SELECT id, scheduled_time, completed_at, trigger IN ('replay', 'backfill') AS is_repeat, cpu_ms, peak_memory_bytes,
-        if(contains(work_key, '/'), work_key, '') AS step_work
-    FROM {all_runs}
+    SELECT id, scheduled_time, completed_at, trigger IN ('replay', 'backfill') AS is_repeat, cpu_ms, peak_memory_bytes, item
+    FROM {all_runs} LEFT JOIN {step_items} ON step_run = if(trigger = 'replay', work_key, id)
     WHERE job_id = $job_id AND is_success AND id NOT IN (SELECT execution_id FROM injections)
         AND ($ended_since::BIGINT IS NULL OR completed_at >= make_timestamp($ended_since))
         AND ($ended_until::BIGINT IS NULL OR completed_at < make_timestamp($ended_until))
@@ -18,7 +17,7 @@ measured AS (
 )
 SELECT
     name, count(*), min(value), quantile_cont(value, [0.5, 0.95]), max(value),
-    max_by((epoch_us(scheduled_time), id, value, is_repeat, step_work), (scheduled_time, completed_at), $most)
+    max_by((epoch_us(scheduled_time), id, value, is_repeat, item), (scheduled_time, completed_at), $most)
 FROM measured
 WHERE value IS NOT NULL
 GROUP BY position, name

@@ -28,10 +28,11 @@ def expand(text: str) -> str:
     inline steps of workflows. `{outcome}` is the outcome of a row of `executions`, `{reason}` the
     `Reason` why it was skipped, and `{work}` the rows of `work.sql`. `{analyzed_runs}` are the runs
     that the statistical models examine, and `{regular_runs}` those of them that count as future
-    load.
+    load. `{step_items}` has the index of each run in its fan-out.
     """
     text = text.replace("{runs}", "(FROM {all_runs} WHERE NOT contains(job_id, '.'))")
-    for name in ("regular_runs", "analyzed_runs", "all_runs", "work", "released_repeats"):
+    names = ("regular_runs", "analyzed_runs", "all_runs", "work", "released_repeats", "step_items")
+    for name in names:
         placeholder = "{" + name + "}"
         if placeholder in text:
             text = text.replace(placeholder, f"({sql(name)})")

@@ -211,6 +211,7 @@ def scan_metric(tmp_path, values, goal):
         | {"completed_at": MONDAY_US + 9 * DAY_US + number}
         for number, (day, _, columns) in enumerate(values)
     ]
+    items = [{"execution_id": run["id"], "item": run.pop("item")} for run in runs if "item" in run]
     history.export("executions", runs)
     history.index -= 1  # a run and its metrics come from one log entry
     metrics = [
@@ -219,15 +220,13 @@ def scan_metric(tmp_path, values, goal):
         if value is not None
     ]
     history.export("run_metrics", metrics)
+    history.export("workflow_steps", items)
     directory = replace(DIRECTORY, goals={"calm": (goal,)})
     found = AnomalyScanner(tmp_path).round(AnomalyRequest(MONDAY_US + 2 * DAY_US, directory))
     return [(each.execution_id, each.value) for each in found if each.metric == "auc"]
 
 
-def step(day, entry=""):
-    return {"trigger": "workflow", "work_key": f"flow@{day}/fit{entry}"}
-
-
+STEP = {"trigger": "workflow"}
 FAILED, REPAIRED = {"status": "failed"}, {"trigger": "replay", "work_key": "calm@1"}
 
 
@@ -236,12 +235,40 @@ FAILED, REPAIRED = {"status": "failed"}, {"trigger": "replay", "work_key": "calm
     [
         ([(0, 0.9, {}), (1, None, FAILED), (1, 0.5, REPAIRED)], [("exe_2", 0.5)]),
         ([(0, 0.9, {"trigger": "backfill"}), (1, 0.5, {"trigger": "backfill"})], [("exe_1", 0.5)]),
-        ([(1, 0.9, step(1)), (1, 0.5, step(1))], [("exe_1", 0.5)]),
-        ([(1, 0.5, step(1)), (1, 0.9, step(1))], []),
-        ([(1, 0.7, step(1, "/a")), (1, 1.0, step(1, "/b"))], [("exe_0", 0.7)]),
-        ([(1, 0.7, step(1, "/a")), (1, 1.0, step(1, "/b")), (1, 0.9, step(1, "/a"))], []),
+        ([(1, 0.9, STEP), (1, 0.5, STEP)], [("exe_1", 0.5)]),
+        ([(1, 0.5, STEP), (1, 0.9, STEP)], []),
+        ([(1, 0.7, STEP | {"item": 0}), (1, 1.0, STEP | {"item": 1})], [("exe_0", 0.7)]),
+        (
+            [
+                (1, 0.7, STEP | {"item": 0}),
+                (1, 1.0, STEP | {"item": 1}),
+                (1, 0.9, STEP | {"item": 0}),
+            ],
+            [],
+        ),
     ],
     ids=["failed night", "backfill", "worse step", "better step", "one entry", "repaired entry"],
 )
 def test_a_bound_applies_to_the_latest_value_of_all_work(tmp_path, values, expected):
     assert scan_metric(tmp_path, values, MetricGoal(name="auc", at_least=0.8)) == expected
+
+
+def test_a_repair_ends_the_anomaly_of_a_backfilled_step(tmp_path):
+    history, scanner = ExportedHistory(tmp_path), AnomalyScanner(tmp_path)
+    directory = replace(DIRECTORY, goals={"calm.fit": (MetricGoal(name="auc", at_least=0.8),)})
+
+    def backfill(number, auc):
+        times = {"started_at": MONDAY_US + number, "completed_at": MONDAY_US + number}
+        whole = run_row("calm", MONDAY_US, id=f"exe_{number}", trigger="backfill", **times)
+        fit = run_row("calm.fit", MONDAY_US, id=f"exe_fit{number}", **STEP, **times)
+        history.export("executions", [fit, whole])
+        history.index -= 1  # a run and its metrics come from one log entry
+        history.export(
+            "run_metrics", [fit | {"execution_id": fit["id"], "name": "auc", "value": auc}]
+        )
+        return [*scanner.round(AnomalyRequest(MONDAY_US + DAY_US, directory))]
+
+    [anomaly] = backfill(1, 0.5)
+    history.record([anomaly])
+    [ended] = backfill(2, 0.9)
+    assert (ended.id, ended.state) == (anomaly.id, "resolved")

@@ -2,8 +2,11 @@
 
 import re
 
+from analytics.models.runs import metric_series
+from engine.history.readable import read_job_metrics
 from pages.jobs.metric_charts import Series, current_values, series_of
 from tests.kit.cluster import ROOT
+from tests.kit.pipeline import TARGET
 
 
 async def load_twice(pipeline, **fields):
@@ -61,9 +64,28 @@ def test_a_fan_out_is_charted_as_the_mean_of_its_latest_entries():
         ("11", "a", 2),
     ]
     latest = [
-        {"scheduled_time": day, "step_work": f"{day}/{entry}", "value": value}
+        {"scheduled_time": day, "item": "ab".index(entry), "value": value}
         for day, entry, value in newest_first
     ]
     series = series_of({"name": "rows", "count": 5, "latest": latest})
     assert [value["value"] for value in series.values] == [20, 3]
     assert "mean" in series.title
+
+
+async def test_each_entry_of_a_real_fan_out_has_its_latest_value(pipeline):
+    step = {"type": "http", "each": "['a', 'b']", "config": {"url": TARGET + "${{ item }}"}}
+    flow = {"name": "flow", "schedule": "0 2 * * *", "covers": "previous-day", "enabled": True}
+    created = await pipeline.call("workflows", flow | {"nodes": {"fit": step}})
+    pipeline.metrics = {"auc": 0.5}
+    pipeline.run_until("11 09:00")
+    pipeline.metrics = {"auc": 0.9}
+    await pipeline.run_date("flow", 10)
+    history, step_id = pipeline.api_node.history, f"{created['id']}.fit"
+    assert history.wait_for(pipeline.view.applied_index, 10)
+
+    (metric,) = (await pipeline.call(f"jobs/{step_id}/metrics"))["metrics"]
+    assert {value["item"] for value in metric["latest"]} == {0, 1}
+    assert [value["value"] for value in series_of(metric).values] == [0.9]
+    with history.cursor() as db:
+        (judged,) = metric_series(read_job_metrics(db, [step_id], 10))[step_id]
+    assert (len(judged), [*judged.current_values().duration_ms]) == (4, [0.9])
