@@ -97,6 +97,8 @@ def _plan_lines(plan: types.RepairDetail, request: types.RepairRequest) -> list[
                 "Jobs run at the same time unless one depends on the other. If only their hours "
                 "put them in order, add --parallel 1."
             )
+        if any(item["action"] == "resume" for item in items):
+            lines.append("To repeat a step that has succeeded, add --from STEP.")
         if undated := sorted({item["job"] for item in items if item.get("may_ignore_date")}):
             lines.append(
                 "Warning: these jobs show no sign of using their date, so each run may process "

@@ -378,7 +378,8 @@ class Executions:
         if job.spec.covers and job.spec.has_schedule:
             day = job.dates.date_of(manual.fire_us)
             warn(
-                f"it runs for {day}, but does not count as that period's scheduled work; for "
+                f"it runs for {day}, and with the usual inputs replaces that period's result, but "
+                "does not count as its scheduled work; for "
                 f"that, use chronosctl job run {job.namespace}/{job.name} --date {day}"
             )
         latest_us = self._view.fires(job).last_before(manual.fire_us + 1) or 0

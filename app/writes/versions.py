@@ -68,10 +68,9 @@ class Versions:
                 is_move=is_move or had_schedule,
             )
         except InvalidDocument as error:
-            message = (
-                f"version {version} cannot be restored: one of its secrets ({HIDDEN}) is no "
-                "longer stored"
-            )
+            is_code = any(problem.field.startswith("code") for problem in error.problems)
+            missing = "its code" if is_code else f"one of its secrets ({HIDDEN})"
+            message = f"version {version} cannot be restored: {missing} is no longer stored"
             raise Refused("CONFLICT", message, error.problems) from error
         return changed, job.version
 

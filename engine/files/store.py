@@ -7,7 +7,7 @@ import hashlib
 import heapq
 import os
 import threading
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from enum import StrEnum
 from functools import reduce
@@ -77,6 +77,8 @@ class ContentStore:
         self._clock = clock
         self._lock = threading.RLock()
         self._used: Space | None = None
+        self.make_room: Callable[[], None] = lambda: None
+        """Deletes old files and logs. It is called before new content is refused."""
 
     @property
     def is_in_use(self) -> bool:
@@ -104,7 +106,7 @@ class ContentStore:
         try:
             with incoming.open("xb") as file:
                 for chunk in chunks:
-                    self.check_space()
+                    self._require_room()
                     digest.update(chunk)
                     file.write(chunk)
             content = ContentId(area, namespace, digest.hexdigest())
@@ -126,7 +128,7 @@ class ContentStore:
         """
         name = hashlib.sha256(repr((content, sender)).encode()).hexdigest()
         incoming = self.incoming(content.area, name)
-        self.check_space()
+        self._require_room()
         with incoming.open("ab") as file:
             if offset > (received := file.tell()):
                 return received
@@ -153,6 +155,12 @@ class ContentStore:
         (self._data_dir / area).mkdir(mode=0o700, parents=True, exist_ok=True)
         (self._data_dir / area / _INCOMING).mkdir(exist_ok=True)
         return self._data_dir / area / _INCOMING / name
+
+    def _require_room(self) -> None:
+        # A run's own folder can fill the disk for less time than the periodic check takes.
+        if not Disk.of(self._data_dir).has_space():
+            self.make_room()
+            self.check_space()
 
     def check_space(self) -> None:
         """Raise `OSError` unless the disk has its reserve free."""

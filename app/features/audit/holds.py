@@ -84,10 +84,24 @@ class LegalHolds:
 
     def _scope_of(self, holds: Sequence[Resource]) -> LegalHoldScope:
         resolver = self._resolver()
-        held = LegalHoldScope(open_runs=frozenset(resolver.open_runs))
+        held = LegalHoldScope(
+            open_runs=frozenset({*resolver.open_runs, *self._results_being_read()})
+        )
         for hold in holds:
             held |= resolver.resolve(hold.body).held
         return held
+
+    def _results_being_read(self) -> Iterator[str]:
+        """Yield the latest run of each job whose files a dependent reads, however old it is."""
+        view = self._store.view
+        readers = (
+            job for job in view.jobs() if job.spec.depends_on and job.spec.reads_upstream_files
+        )
+        names = {name for job in readers for name in job.spec.depends_on}
+        for job in filter(None, map(view.job, names)):
+            work = view.dependency_outcome(job.id, self._store.now_us())
+            if work and work.has_result and work.run:
+                yield work.run
 
     def protection(self, holds: Sequence[Resource]) -> list[Protection]:
         """Return what each legal hold protects, or `unknown` if it cannot be evaluated."""

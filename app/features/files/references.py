@@ -29,7 +29,7 @@ SELECT DISTINCT namespace, digest, execution_id FROM run_files
 WHERE digest IN (SELECT unnest(string_split($digests, ',')))
 """
 _LATEST_SUCCESS_STARTS: Final = """
-SELECT job_id, epoch_us(max(started_at)) FROM {all_runs}
+SELECT job_id, epoch_us(arg_max(started_at, (scheduled_time, started_at))) FROM {all_runs}
 WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND is_success AND started_at IS NOT NULL
     AND reason_code IS DISTINCT FROM 'marked_done'
 GROUP BY job_id
@@ -95,7 +95,7 @@ def runs_with(
 
 
 def latest_success_starts(history: Readable, jobs: Collection[JobId]) -> dict[JobId, Instant]:
-    """Return when the latest successful run of each of some jobs started."""
+    """Return when the successful run for the latest fire time of each of some jobs started."""
     query = expand(_LATEST_SUCCESS_STARTS)
     return dict(fetch_all(history, query, {"jobs": [*jobs]})) if jobs else {}
 

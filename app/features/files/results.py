@@ -8,19 +8,16 @@ from collections.abc import Iterable, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from msgspec import structs
-
+from app.features.work.results import results_of
 from engine.core import limits
 from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant
 from engine.files.names import matches_pattern
 from engine.history.queries.run_files import RunFile, files_of
 from engine.history.queries.work import read_work
-from engine.history.readable import Readable, fetch_all
-from engine.history.storage.sqlfiles import sql
+from engine.history.readable import Readable
 from engine.model.jobs.job import Job
 from engine.model.runs.context import Trigger
-from engine.model.runs.reason import Reason
 from engine.model.runs.stack import is_hidden
 from engine.model.runs.work import WorkRecord
 
@@ -45,37 +42,22 @@ def current_results(
     everything = {job.id: (0, FOREVER_US)}
     works = read_work(history, everything, whole=everything, with_steps=True, most=most)
     works = [work for work in works if not work.is_range]
-    successes = latest_successes(history, job, works)
+    successes = results_of(history, job, works)
     results = []
     for same_period in _by_period(job, works):
-        succeeded = [successes[work.key] for work in same_period if work.key in successes]
-        work = max(succeeded or same_period, key=lambda each: each.decided_index)
+        succeeded = [work for work in same_period if work.key in successes]
+        if succeeded:
+            # The fire time comes first, so that it names a result that all work shares.
+            succeeded.sort(key=lambda each: not each.cause.has_fire_time)
+            work = max(succeeded, key=lambda each: successes[each.key].decided_index)
+        else:
+            work = max(same_period, key=lambda each: each.decided_index)
+        run = successes[work.key].run if succeeded else work.run
         period = job.dates.period_of(work.fire_us, work.original_us)
         day = job.dates.date_of(work.fire_us, work.original_us)
         start_us = period.start_us if period else work.fire_us
-        results.append(Result(work.run, day, work.fire_us, start_us, bool(succeeded)))
+        results.append(Result(run, day, work.fire_us, start_us, bool(succeeded)))
     return sorted(results, key=lambda result: result.start_us, reverse=True)
-
-
-def latest_successes(
-    history: Readable, job: Job, works: Sequence[WorkRecord]
-) -> dict[str, WorkRecord]:
-    """Return, by key, the work that has had a successful run, with that run.
-
-    Its files remain the result after a repeat that failed or was only marked as done.
-    """
-    successes = {
-        work.key: work
-        for work in works
-        if work.has_result and work.reason_code is not Reason.MARKED_DONE
-    }
-    repeated = {w.fire_us: w for w in works if w.is_repeated and w.key not in successes}
-    values = {"job": job.id, "times": [*repeated]}
-    rows = fetch_all(history, sql("latest_real_successes"), values) if repeated else []
-    for fire_us, (run, index) in rows:
-        work = repeated[fire_us]
-        successes[work.key] = structs.replace(work, run=run, decided_index=index)
-    return successes
 
 
 def _by_period(job: Job, works: Iterable[WorkRecord]) -> Iterable[list[WorkRecord]]:

@@ -10,8 +10,8 @@ from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 from app.api.problems import Refusal
-from app.features.files.results import latest_successes
 from app.features.work.past_work import PastWork
+from app.features.work.results import results_of
 from app.node.services import Services
 from engine.core.ids import ExecutionId, Instant
 from engine.dispatch.commands.order import UpstreamFile
@@ -24,7 +24,8 @@ from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import required_work, work_in_period
 from engine.model.runs.context import RunContext
-from engine.model.runs.execution import Execution
+from engine.model.runs.execution import Execution, Status
+from engine.model.runs.reason import Reason
 from engine.model.runs.report import StoredFile
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of
@@ -33,6 +34,7 @@ from engine.state.view import View
 SEARCHED_WORK: Final = 100
 """How far back a run by hand looks for a success of an upstream job."""
 _NO_RESULT: Final = "no run of it has succeeded for this period, or it was only marked as done"
+_LOST: Final = "a restore or retention has removed its run from the history"
 _MOVED: Final = "it was written before its job moved from another namespace"
 _OTHER_NAMESPACE: Final = "it ran in another namespace; make its job a dependency to get its files"
 
@@ -52,12 +54,14 @@ class UpstreamSearch:
     Attributes:
         files: the files, by their paths in `CHRONOS_UPSTREAM`.
         absent: the reason for each folder that is left out.
+        lost: the folders of successful runs that the history lacks, which fail the run.
     """
 
     def __init__(self, view: View, history: Readable, now_us: Instant):
         self._view, self._history, self._now_us = view, history, now_us
         self.files: list[RunFile] = []
         self.absent: dict[str, str] = {}
+        self.lost: list[str] = []
 
     def add_for(self, run: _Run, workflow: _Run | None, step: str) -> None:
         """Add the files of a run's dependencies, and for a step those of its workflow."""
@@ -77,9 +81,27 @@ class UpstreamSearch:
             folders = {
                 name: each for name, each in found.items() if name.split("/")[0] not in taken
             }
-            self.absent |= {name: _NO_RESULT for name, each in folders.items() if not each}
+            missing = [name for name, each in folders.items() if not each]
+            if missing and context.cause.has_fire_time and self._has_lost_run(upstream, context):
+                self.lost += missing
+            else:
+                self.absent |= dict.fromkeys(missing, _NO_RESULT)
             runs = {name: each for name, each in folders.items() if each}
             self._add(runs, upstream.namespace, may_have_moved=True)
+
+    def _has_lost_run(self, upstream: Job, context: RunContext) -> bool:
+        """Return whether the upstream may have stored files in a success that the history lacks."""
+        if not any(part.has_workspace for part in upstream.spec.parts):
+            return False
+        end_us = (
+            context.needs[upstream.id][1] - 1 if upstream.id in context.needs else context.fire_us
+        )
+        work = self._view.dependency_outcome(upstream.id, min(end_us, self._now_us))
+        if work is None or not work.has_result or work.reason_code is Reason.MARKED_DONE:
+            return False
+        period = {upstream.id: (work.fire_us, work.last_us + 1)}
+        recorded = read_work(self._history, period, whole=period, with_steps=True)
+        return not any(each.status is Status.SUCCESS for each in recorded)
 
     def _add(
         self, folders: dict[str, ExecutionId], namespace: str, *, may_have_moved: bool = False
@@ -121,7 +143,11 @@ def upstream_files(
         UpstreamFile(path=folder, namespace="", size_bytes=0, problem=reason, is_absent=True)
         for folder, reason in search.absent.items()
     )
-    return *files, *absent
+    lost = (
+        UpstreamFile(path=f"{folder}/*", namespace="", size_bytes=0, problem=_LOST)
+        for folder in search.lost
+    )
+    return *files, *absent, *lost
 
 
 def upstream_of_past_run(services: Services, execution_id: ExecutionId) -> list[RunFile]:
@@ -192,12 +218,16 @@ def _dependency_folders(
         has_parts = not (own and other and own.unit == other.unit)
     if job.spec.accepts_stand_ins:
         works = [work.with_stand_in() for work in works]
+    results = [work for work in works if work.has_result and work.run]
+    # The timeline's work names its result already, unless it was only marked as done.
+    real = {work.key: work.run for work in results if work.reason_code is not Reason.MARKED_DONE}
     if not (context.cause.has_fire_time or has_parts):
         # A run by hand follows the latest success, even by hand, unless that is of another period.
         period = {upstream.id: times or (0, at + 1)}
-        works += read_work(history, period, whole=period, with_steps=True, most=SEARCHED_WORK)
-    results = [work for work in works if work.has_result and work.run]
-    real = {key: work.run for key, work in latest_successes(history, upstream, results).items()}
+        recent = read_work(history, period, whole=period, with_steps=True, most=SEARCHED_WORK)
+        found = results_of(history, upstream, recent)
+        results += [work for work in recent if work.has_result and work.key in found]
+        real |= {key: result.run for key, result in found.items()}
     if has_parts:
         return {f"{name}/{_part_name(upstream, work)}": real.get(work.key, "") for work in results}
     return {name: real.get(results[-1].key, "") if results else ""}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import Sequence
 from typing import Final
 
@@ -42,7 +43,9 @@ class LogSpace:
         self._store = node.dispatch.logs
         self._alarms = node.get(LogAlarms)
         self._has_met_holds = False
+        self._lock = threading.Lock()
         self.has_started = asyncio.Event()
+        node.dispatch.contents.make_room = self.make_room
 
     async def run(self) -> None:
         store, clock, archive_us = self._store, self._node.clock, 0
@@ -59,6 +62,10 @@ class LogSpace:
 
     def make_room(self) -> None:
         """Delete the oldest logs if space is short, except those of open runs and legal holds."""
+        with self._lock:
+            self._make_room()
+
+    def _make_room(self) -> None:
         store, is_blocked = self._store, False
         if store.shortage() != NOTHING:
             archive_logs(store, self._node.view)

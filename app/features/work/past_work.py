@@ -12,6 +12,7 @@ from msgspec import structs
 
 from app.api.problems import invalid
 from app.features.work.past_schedules import JobChange, PastSchedules
+from app.features.work.results import CurrentResult, results_of
 from engine.core import limits
 from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.ids import Instant, JobId
@@ -20,9 +21,8 @@ from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job, JobSpec
-from engine.model.runs.context import Trigger, fire_time_key
+from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status
-from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord, open_work, unscheduled_work
 from engine.state.view import View
 from engine.timing.local_days import day_at
@@ -56,6 +56,7 @@ class PastWork:
         self._remaining = limits.REPAIR_HISTORY.maximum
         self._jobs = {job.id: job for job in jobs}
         self._periods: dict[JobId, Span] = {}
+        self._results: dict[JobId, dict[str, CurrentResult]] = {}
         for job in jobs:
             self._add_period(job, spans.get(job.id, ()))
         whole = self._add_dependencies(jobs) | ({*self._jobs} if is_complete else set())
@@ -92,10 +93,13 @@ class PastWork:
         return self._periods
 
     def timeline(self, job: Job) -> list[WorkRecord]:
-        """Return the work of a job that dependencies can ask for."""
-        works = self.of(job)
-        timeline = [work for work in works if work.cause.has_fire_time or not job.spec.has_schedule]
-        return _with_manual_results(job, timeline, works) if job.spec.covers else timeline
+        """Return the work of a job that dependencies can ask for, each with its current result."""
+        works = [
+            work for work in self.of(job) if work.cause.has_fire_time or not job.spec.has_schedule
+        ]
+        if job.id not in self._results:
+            self._results[job.id] = results_of(self._history, job, works)
+        return [_with_result(work, self._results[job.id].get(work.key)) for work in works]
 
     def outputs(self, runs: Sequence[str]) -> dict[str, dict[str, str]]:
         """Return the outputs of some finished runs."""
@@ -286,29 +290,17 @@ def _work_at(period: WorkRecord, fire_us: Instant, original_us: Instant) -> Work
     return structs.replace(period.at(fire_us), original_us=moved_from_us)
 
 
-def _with_manual_results(
-    job: Job, timeline: Sequence[WorkRecord], works: Sequence[WorkRecord]
-) -> list[WorkRecord]:
-    """Replace the result of each period with that of a manual run which has succeeded since."""
-    manual = (work for work in works if work.cause is Trigger.MANUAL and work.has_result)
-    latest_by_period = {
-        job.dates.position_of(work.fire_us): work
-        for work in sorted(manual, key=lambda work: work.decided_index)
-        if work.reason_code is not Reason.MARKED_DONE
-    }
-
-    def current(work: WorkRecord) -> WorkRecord:
-        by_hand = latest_by_period.get(job.dates.position_of(work.fire_us, work.original_us))
-        if not (by_hand and work.has_result and by_hand.decided_index > work.decided_index):
-            return work
-        return structs.replace(
-            work,
-            run=by_hand.run,
-            decided_index=by_hand.decided_index,
-            decided_us=by_hand.decided_us,
-            reason_code=None,
-            is_repeated=True,
-            is_by_hand=True,
-        )
-
-    return [*map(current, timeline)] if latest_by_period else [*timeline]
+def _with_result(work: WorkRecord, result: CurrentResult | None) -> WorkRecord:
+    """Return successful work as its dependents see it: with the run that they build on."""
+    if result is None or not work.has_result or result.run == work.run:
+        return work
+    return structs.replace(
+        work,
+        run=result.run,
+        decided_index=result.decided_index,
+        decided_us=result.decided_us,
+        reason_code=None,
+        is_repeated=not result.is_first,
+        is_by_hand=result.is_by_hand,
+        has_other_result=True,
+    )

@@ -480,7 +480,7 @@ class RepairPlanner:
                 is_reused = (
                     needed.outcome is Outcome.SUCCEEDED and needed.key not in self._plan.items
                 )
-                has_run_since = last is not None and last.scheduled_us > needed.fire_us
+                has_run_since = last is not None and _is_later(upstream, last.scheduled_us, needed)
                 may_be_overwritten = is_reused and has_run_since and upstream.id != job.id
                 if may_be_overwritten and not self._reads_stored_table(job, needed):
                     yield upstream, needed
@@ -502,3 +502,10 @@ class RepairPlanner:
         known |= {
             work.key: structs.replace(work, outputs=outputs.get(work.run, {})) for work in read
         }
+
+
+def _is_later(job: Job, at_us: Instant, work: WorkRecord) -> bool:
+    """Return whether a run at some time was for a later period or fire time than some work."""
+    if job.spec.covers:
+        return job.dates.position_of(at_us) > job.dates.position_of(work.fire_us, work.original_us)
+    return at_us > work.fire_us

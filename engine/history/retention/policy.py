@@ -153,7 +153,8 @@ class LegalHoldScope:
         namespaces: the namespaces whose rows are held.
         jobs: the jobs whose rows are held, by id or namespace/name. A workflow includes its steps.
         runs: the held workflow runs and steps that are in progress, and so in no table yet.
-        open_runs: all workflow runs and steps in progress. They keep their rows until they end.
+        open_runs: all workflow runs and steps in progress, which keep their rows until they end,
+            and the runs whose files dependents still read.
     """
 
     entries: frozenset[tuple[str, str]] = frozenset()

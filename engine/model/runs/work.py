@@ -31,7 +31,8 @@ class WorkRecord(Value, frozen=True, kw_only=True):
         stand_in: a manual run that dependents accept in place of this fire time, with its status.
         released_us: when its run stopped waiting for dependencies; 0 if it never waited.
         while_disabled: the job was disabled, but has no schedule or was started automatically.
-        is_by_hand: `run` is a later manual run of the same period, whose result dependents get.
+        has_other_result: `run` and its times are those of the result that dependents get, and not
+            of the run that decided the outcome. `is_by_hand` says that it had no fire time.
     """
 
     key: str
@@ -54,6 +55,7 @@ class WorkRecord(Value, frozen=True, kw_only=True):
     stand_in: tuple[ExecutionId, Status] | None = None
     released_us: Instant = 0
     while_disabled: bool = False
+    has_other_result: bool = False
     is_by_hand: bool = False
 
     @property

@@ -78,8 +78,8 @@ def started(state: State, event: RepairStarted) -> None:
             own = work
         elif own.outcome is Outcome.OPEN and own.run not in state.executions:
             own = work  # an earlier repair recorded a repeat that then decided nothing
-        elif work.is_by_hand and own.has_result and own.decided_index < work.decided_index:
-            own = work  # only the history knows that a manual run has replaced the result
+        elif work.has_other_result and own.decided_index <= repair.planned_index:
+            own = structs.replace(own, outputs=work.outputs)  # only the history knows that run
         elif own.run == work.run:  # outputs are not stored before a job has dependents
             own = structs.replace(
                 own, outputs=own.outputs or work.outputs, stand_in=work.stand_in or own.stand_in

@@ -5,6 +5,9 @@ import hashlib
 import pytest
 
 from engine.core import limits
+from engine.core.clock import SystemClock
+from engine.files.store import Area, ContentStore
+from engine.logs.space import Disk
 from tests.kit.features.files import ARCHIVE, DIGEST, upload
 
 JOB = {"name": "a", "schedule": "@daily", "command": "sh main.sh", "code": {"digest": DIGEST}}
@@ -59,3 +62,12 @@ async def test_a_piece_that_is_too_large_is_refused(client):
     piece = bytes(limits.CONTENT_PIECE.maximum)
     assert (await upload(client, piece, size=10**8)).is_success
     assert limits.CONTENT_PIECE.amount in (await upload(client, piece + b"1", size=10**8)).text
+
+
+def test_old_content_makes_room_before_a_new_file_is_refused(tmp_path, monkeypatch):
+    store, freed = ContentStore(tmp_path, SystemClock()), []
+    monkeypatch.setattr(Disk, "has_space", lambda *_: bool(freed))
+    with pytest.raises(OSError, match="almost full"):
+        store.add(Area.FILES, "default", [b"data"])
+    store.make_room = lambda: freed.append(True)
+    assert store.has(store.add(Area.FILES, "default", [b"data"]))

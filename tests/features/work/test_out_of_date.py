@@ -2,6 +2,7 @@
 
 import pytest
 
+from app.features.files.results import current_results
 from engine.core import limits
 from tests.kit.pipeline import TARGET, days
 
@@ -126,6 +127,81 @@ async def test_a_repair_passes_on_the_result_of_a_run_by_hand(pipeline, time):
     assert await pipeline.outstanding() == ["load/10"]
     await pipeline.repair("extract", downstream=True)
     assert (pipeline.done, await pipeline.outstanding()) == (["load/fixed"], [])
+
+
+async def run_now(pipeline, **body):
+    await correct_extract(pipeline)
+    return await pipeline.call("jobs/default/extract/trigger", body)
+
+
+async def mark(pipeline, job, **marks):
+    await pipeline.repair(selection=[{"job": job, "at": "2027-03-10"}], note="a note", **marks)
+
+
+async def test_work_that_was_done_by_hand_and_marked_passes_on_that_result(pipeline):
+    await add_reader(pipeline)
+    pipeline.failing = {"extract/10"}
+    pipeline.run_until("11 09:00")
+    await run_now(pipeline)
+    await mark(pipeline, "extract", mark_done=True)
+    await pipeline.repair("extract", downstream=True)
+    assert (pipeline.done, await pipeline.outstanding()) == (["load/fixed"], [])
+
+
+async def test_the_rerun_of_a_failed_run_by_hand_replaces_the_result(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    pipeline.failing = {"fixed"}
+    failed = await run_now(pipeline)
+    pipeline.failing = set()
+    await pipeline.call(f"executions/{failed['id']}/replay", {})
+    assert await pipeline.outstanding() == ["load/10"]
+
+
+async def test_a_wrong_day_that_was_corrected_by_hand_leaves_dependents_out_of_date(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    await mark(pipeline, "extract", mark_wrong=True)
+    await run_now(pipeline)
+    await mark(pipeline, "extract", mark_done=True)
+    assert await pipeline.outstanding() == ["load/10"]
+
+
+async def test_a_wrong_mark_that_is_taken_back_restores_the_result(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    await mark(pipeline, "extract", mark_wrong=True)
+    await mark(pipeline, "extract", mark_done=True)
+    assert await pipeline.outstanding() == []
+    await pipeline.run_date("load", 10)
+    assert pipeline.done == ["load/extract_10"]
+
+
+async def test_a_wrong_mark_withdraws_the_result_of_a_run_by_hand(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    await run_now(pipeline)
+    await mark(pipeline, "extract", mark_wrong=True)
+    node = pipeline.api_node
+    assert node.history.wait_for(pipeline.view.applied_index, 10)
+    (result,) = current_results(node.history, pipeline.view.job("default/extract"))
+    assert not result.succeeded
+
+
+async def test_a_run_by_hand_with_other_inputs_replaces_nothing(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    await pipeline.call("jobs/default/extract/trigger", {"inputs": {"day": "paris"}})
+    assert (pipeline.done[-1], await pipeline.outstanding()) == ("extract/paris", [])
+
+
+async def test_accepting_a_job_keeps_what_was_built_on_its_earlier_result_out_of_date(pipeline):
+    await pipeline.add_followers()
+    pipeline.run_until("11 09:00")
+    for job in ("extract", "load", "extract"):
+        await pipeline.run_date(job, 10)
+    await mark(pipeline, "load", mark_done=True)
+    assert await pipeline.outstanding() == ["report/10"]
 
 
 async def test_a_rerun_that_keeps_replaced_outputs_stays_out_of_date(pipeline):
