@@ -77,7 +77,9 @@ def _question(request: types.RepairRequest) -> str:
 def _plan_lines(plan: types.RepairDetail, request: types.RepairRequest) -> list[str]:
     items, left_out = plan["items"], plan["left_out"]
     nothing = (
-        "No success is left to mark" if request.get("mark_wrong") else "Nothing is outstanding"
+        "No scheduled success is left to mark"
+        if request.get("mark_wrong")
+        else "Nothing is outstanding"
     )
     lines = ["Nothing can be started." if left_out else f"{nothing} in this period."]
     if items:

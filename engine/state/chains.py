@@ -96,7 +96,7 @@ def _active_times(state: State, job: Job, now: Instant) -> Iterator[Instant]:
 
 
 def _is_active(state: State, run: Execution, now: Instant) -> bool:
-    """Return whether a run can end without a user's action or other work."""
+    """Return whether a run can end without a user's action, or work that has not started."""
     if run.after:
         return run.id in state.awaited.ready or awaits_only_running_work(state, run)
     if run.wants:

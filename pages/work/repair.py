@@ -17,7 +17,7 @@ from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import plain
 from app.console.widgets.live import showing_errors
 from engine.core import limits
-from engine.core.english import counted
+from engine.core.english import abridged_list, counted
 from engine.core.ids import new_request_id
 from pages.work.columns import Row, work_table
 
@@ -236,12 +236,12 @@ def _preview(
     # If all work is left out, its table below explains why there is nothing to do.
     elif not left_out:
         hint = " Check **Work to include**, or select other days." if draft.which else ""
-        wanted = "has succeeded" if draft.mark == "wrong" else "is left to do"
+        wanted = "has succeeded for a fire time" if draft.mark == "wrong" else "is left to do"
         st.info(f"The selection has no work that {wanted}.{hint}", icon=":material/info:")
     if undated := sorted({item["job"] for item in items if item["may_ignore_date"]}):
         st.warning(
-            f"**{plain(', '.join(undated))} may process today's data** instead of the earlier "
-            "day's. Nothing in the definition reads `CHRONOS_DATE` or `run.date`."
+            f"**{plain(abridged_list(undated, 3))} may process today's data** instead of the "
+            "earlier day's. Nothing in the definition reads `CHRONOS_DATE` or `run.date`."
         )
     if repeats := _needless_repeats(request, plan):
         st.warning(f"{counted(repeats, 'item')} already succeeded, and will be done a second time.")

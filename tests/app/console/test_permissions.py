@@ -101,4 +101,5 @@ def test_forbidden_page_names_who_can_grant_the_permission(
 
 def test_no_new_page_takes_a_url_that_an_extension_may_have() -> None:
     released = json.loads((ROOT / "tests/data/released/0.1.4/pages.json").read_text())
-    assert {f"/{entry.path}" for entry in find_pages()} - {*released} == set()
+    added = {f"/{entry.path}" for entry in find_pages()} - {*released}
+    assert added == set(), "make the page a tab of an existing one"

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from app.features.imports.adoption import sync
+from engine.core.errors import NotReady
 from engine.core.version import VERSION
 from engine.model.jobs.document import job_document
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
@@ -60,6 +61,24 @@ async def test_a_line_keeps_its_job_through_edits_and_a_removal(machine):
     (job,) = machine.view.jobs()
     assert (job.id, job.enabled, job.spec.timeout_us) == (first.id, True, 3_600_000_000)
     assert job.spec.tags["origin"] == "/etc/cron.d/store"
+
+
+async def test_a_line_returns_although_its_removal_was_interrupted(machine, monkeypatch):
+    machine.write(SHOP, "@daily root /srv/a\n")
+    await machine.adopt()
+    disable = sync.CrontabSync._disable
+
+    async def disable_and_fail(*arguments):
+        await disable(*arguments)
+        raise NotReady("the leader has changed")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(sync.CrontabSync, "_disable", disable_and_fail)
+        with pytest.raises(AssertionError, match="leader has changed"):
+            await machine.edit(SHOP, "")
+    await machine.edit(SHOP, "")
+    await machine.edit(SHOP, "@daily root /srv/a\n")
+    assert machine.running() == {"shop": "@daily /srv/a"}
 
 
 async def test_lines_with_one_program_keep_their_own_jobs(machine):

@@ -12,6 +12,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final, Literal, NamedTuple
 
+from msgspec import structs
+
 from app.features.imports.adoption.conversion import (
     MachineLines,
     convert_crontabs,
@@ -42,6 +44,7 @@ from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.model.kinds import KINDS
 from engine.model.resource import SECRET
 from engine.model.runs.execution import Trigger
+from engine.state.messages.adoptions import NoteCrontabs
 from engine.state.messages.executions import CancelExecution
 
 RETIRED_US: Final = 30 * DAY_US
@@ -221,7 +224,7 @@ class CrontabSync:
             reason = f"its job {job.name} is managed by the Git repository {repository.name}"
             raise InvalidDocument([Problem("", reason, "remove its document there first")])
         is_locked = any(file.is_locked and file.path == line.file for file in self._machine.files)
-        # At the adoption, cron was running all of these lines.
+        # An administrator who adopts the machine has seen these lines in the preview.
         if is_locked and not self._takes_over:
             was_running = job is not None and job.id in self._adoption.status.jobs
             old_line = recorded_line(job.spec.description) if job and was_running else ""
@@ -283,7 +286,7 @@ class CrontabSync:
 
     async def _retire_jobs(self) -> dict[JobId, Instant]:
         """Disable the followed jobs that have lost their lines, and return all without a line."""
-        before, removed = self._adoption.status, {}
+        before, removed, to_disable = self._adoption.status, {}, []
         for job in self._own_jobs():
             is_known = job.id in before.jobs or job.id in before.removed
             if job.id in self._files or (self._takes_over and not is_known):
@@ -291,7 +294,18 @@ class CrontabSync:
             removed[job.id] = before.removed.get(job.id, self._now)
             has_just_lost_line = job.id not in before.removed and job.enabled
             if has_just_lost_line and self._adoption.follows and not self._dry_run:
-                await self._disable(job.id)
+                to_disable.append(job.id)
+        if to_disable and not self._takes_over:
+            # Noted first, or after an interruption the jobs would seem to be disabled by a user.
+            status = structs.replace(
+                before, disabled=tuple(sorted({*before.disabled, *to_disable}))
+            )
+            note = NoteCrontabs(
+                host=self._adoption.host, adopted_us=self._adoption.adopted_us, status=status
+            )
+            await self._gate.proposer.propose(note, self._actor, "")
+        for job_id in to_disable:
+            await self._disable(job_id)
         return dict(sorted(removed.items()))
 
     async def _disable(self, job_id: JobId) -> None:
