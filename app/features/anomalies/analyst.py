@@ -49,6 +49,8 @@ RUN_END_EVENTS: Final = frozenset({ExecutionEnded, FiresSkipped, *IMPORT_EVENTS}
 REWRITING_EVENTS: Final = frozenset({ImportDeleted, PersonErased, TimeSetBack})
 """These change stored runs, so the subprocess is restarted to drop the copies that it caches."""
 FIRST_AFTER_S: Final = 5.0
+UNCOUNTED_ROUNDS: Final = 3
+"""After a history was too short for any detector, this many rounds do not count its runs again."""
 ROUND_S_MAX: Final = 600.0
 ROUND_ITEM: Final = ("round", "anomaly detection")
 """The item under which a failed round counts against the node's health."""
@@ -103,6 +105,7 @@ class AnomalyMonitor:
         self._is_cache_stale = False
         self._progress = AnalysisProgress()
         self._imported_index = self._deletion_index = self._last_run_index = 0
+        self._counted_index = self._rounds_until_count = 0
         self._has_added_detectors = self._has_new_runs = True
         self._watch_until_us = self._job_changes = 0
 
@@ -138,7 +141,7 @@ class AnomalyMonitor:
                 await self._await_deletion()
                 await self._begin_round()
                 index, _ = await asyncio.to_thread(export_progress, self._export_dir)
-                if not await asyncio.to_thread(self._is_worth_a_round):
+                if not await asyncio.to_thread(self._is_worth_a_round, index):
                     self._progress = AnalysisProgress(index)
                     continue
                 async with WorkerProcess(
@@ -166,9 +169,20 @@ class AnomalyMonitor:
         if self._deletion_index == index:
             self._deletion_index = 0
 
-    def _is_worth_a_round(self) -> bool:
+    def _is_worth_a_round(self, index: int) -> bool:
         # An owner's bound applies from a job's first run.
-        return can_have_anomalies(self._export_dir) or bool(_goals(self._store.view.jobs()))
+        return self._has_enough_history(index) or bool(_goals(self._store.view.jobs()))
+
+    def _has_enough_history(self, index: int) -> bool:
+        has_new_import = self._imported_index > self._counted_index
+        if self._rounds_until_count > 0 and not has_new_import:
+            self._rounds_until_count -= 1
+            return False
+        is_enough = can_have_anomalies(self._export_dir)
+        self._counted_index = index
+        has_counted_runs = bool(paths_on_disk(self._export_dir, "executions"))
+        self._rounds_until_count = 0 if is_enough or not has_counted_runs else UNCOUNTED_ROUNDS
+        return is_enough
 
     def _record_failure(self) -> None:
         self._progress.has_failed = self._has_new_runs = True
