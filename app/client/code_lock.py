@@ -1,7 +1,8 @@
 """Locks the Python packages that a job's code declares, with uv.
 
 The lock is a `pylock.toml` (PEP 751) with a table of its own, `tool.chronos`. In that, `declared`
-is a hash of what was locked, and `python` is the interpreter that uv is asked for.
+is a hash of what was locked, `python` is the interpreter that uv is asked for, and `paths` are
+further folders of the code to import from.
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ import re
 import subprocess
 import tempfile
 import tomllib
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from typing import Any, Final, NamedTuple, TypeAlias
@@ -41,11 +43,10 @@ _SCRIPT: Final = re.compile(r"""[^\s"'=;&|()<>]+\.py\b""")
 _QUOTED_SCRIPT: Final = re.compile(r"""["']([^\n"']+\.py)["']""")
 _INCLUDE: Final = re.compile(r"^\s*(?:-r|-c|--requirement|--constraint)[ =]*(\S+)", re.MULTILINE)
 _OWN_TABLE: Final = "\n[tool.chronos]\n"
-_EXPORT_COMMANDS: Final = {
-    "poetry.lock": "poetry export --output requirements.txt",
-    "pdm.lock": "pdm export --prod --output requirements.txt",
-}
-EXPORT_OPTIONS: Final = ("--no-dev", "--no-emit-project", "--no-emit-package", "chronos-client")
+_PIN: Final = re.compile(
+    r"^([A-Za-z0-9][\w.-]*)(?:\[[^]]*\])? *== *([\w.!+]+)(?![\w.!+*])", re.MULTILINE
+)
+EXPORT_OPTIONS: Final = ("--no-dev", "--no-emit-workspace", "--no-emit-package", "chronos-client")
 
 
 class Declaration(NamedTuple):
@@ -55,12 +56,14 @@ class Declaration(NamedTuple):
         source: the file that declares them, or "" if `requirements` has all.
         text: what in that file affects the lock.
         requirements: further packages, each as in `requirements.txt`.
+        pins: the versions that packages must have if they are needed. `text` includes them.
     """
 
     source: str = ""
     text: str = ""
     requirements: tuple[str, ...] = ()
     requires_python: str = ""
+    pins: tuple[str, ...] = ()
 
 
 Resolver: TypeAlias = Callable[[Path, Declaration], str]
@@ -107,16 +110,20 @@ def lock_of(
         has_python = any(name.endswith(".py") for name in names)
         empty = 'lock-version = "1.0"\ncreated-by = "chronos"\npackages = []\n'
         return _with_settings(empty, "", python) if has_python else b""
-    declared = hashlib.sha256(json.dumps([declaration, python]).encode()).hexdigest()
+    source, text, requirements, requires_python, _ = declaration
+    hashed = [[source, text, requirements, requires_python], python]
+    declared = hashlib.sha256(json.dumps(hashed).encode()).hexdigest()
     previous = ""
     for lock in earlier:
         if f'declared = "{declared}"'.encode() in lock:
             return lock
         previous = previous or lock.decode(errors="replace").partition(_OWN_TABLE)[0]
+    members = _member_folders(folder, declaration)
     if resolve:
-        return _with_settings(resolve(folder, declaration), declared, python)
+        return _with_settings(resolve(folder, declaration), declared, python, members)
     on_start()
-    return _with_settings(_resolve(folder, declaration, lowest, previous), declared, python)
+    resolved = _resolve(folder, declaration, lowest, previous)
+    return _with_settings(resolved, declared, python, members)
 
 
 def template_commands(document: Mapping[str, Any]) -> list[str]:
@@ -193,8 +200,10 @@ def _mentioned_scripts(commands: Iterable[str]) -> list[str]:
     return sorted({str(PurePosixPath(path)) for path in paths})
 
 
-def _with_settings(lock: str, declared: str, python: str) -> bytes:
+def _with_settings(lock: str, declared: str, python: str, paths: Sequence[str] = ()) -> bytes:
     settings = f"declared = {json.dumps(declared)}\npython = {json.dumps(python)}\n"
+    if paths:
+        settings += f"paths = {json.dumps(paths)}\n"
     return (lock + _OWN_TABLE + settings).encode()
 
 
@@ -222,39 +231,57 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
             lock = read_text(folder, name)
             python = python or str(parse_toml(lock, name).get("requires-python", ""))
             return Declaration(name, text + lock, (), python)
-    # Resolving the dependencies anew would ignore the versions that the project has locked.
-    other_lock, export = _other_lock(folder, names) if project.get("dependencies") else ("", "")
-    if other_lock and "requirements.txt" not in names:
-        reason = f"the project's versions are locked in {other_lock}, which cannot be used here"
-        raise InvalidDocument([Problem("code", reason, f"in the job's folder, run: {export}")])
-    if project.get("dependencies") and not other_lock:
-        return Declaration("pyproject.toml", text, (), python)
+    if project.get("dependencies"):
+        pins = _pinned_versions(folder, names)
+        return Declaration("pyproject.toml", text + "\n".join(pins), (), python, pins)
     if "requirements.txt" in names:
         return Declaration(
             "requirements.txt", _requirements(folder, "requirements.txt"), (), python
         )
     # Ignoring another tool's declaration would let the job fail at its first import.
     uses_poetry = tools.get("poetry", {}).get("dependencies")
-    if uses_poetry or "environment.yml" in names or "Pipfile" in names:
+    uses_setuptools = "dependencies" in project.get("dynamic", ()) or any(
+        "install_requires" in read_text(folder, name)
+        for name in ("setup.cfg", "setup.py")
+        if name in names
+    )
+    if uses_poetry or uses_setuptools or "environment.yml" in names or "Pipfile" in names:
         reason = "only uv.lock, pyproject.toml's [project] and requirements.txt declare packages"
         hint = "export them to requirements.txt; an empty one uses no packages"
         raise InvalidDocument([Problem("code", reason, hint)])
     return Declaration(requires_python=python)
 
 
-def _other_lock(folder: Path, names: Collection[str]) -> tuple[str, str]:
-    """Return a lock of another tool or of a uv workspace, and the command that exports it."""
-    for name, export in _EXPORT_COMMANDS.items():
-        if name in names:
-            return name, export
-    for parent in folder.resolve().parents:
-        has_files = all((parent / name).is_file() for name in ("uv.lock", "pyproject.toml"))
-        if has_files and "[tool.uv.workspace]" in read_text(parent, "pyproject.toml"):
-            return (
-                "its workspace's uv.lock",
-                "uv export --no-dev --no-emit-workspace -o pylock.toml",
-            )
-    return "", ""
+def _pinned_versions(folder: Path, names: Collection[str]) -> tuple[str, ...]:
+    """Return the versions that another tool has locked for a project, each as `NAME==VERSION`."""
+    locks = [folder / name for name in ("poetry.lock", "pdm.lock") if name in names]
+    locks += [parent / "uv.lock" for parent in folder.resolve().parents if _is_workspace(parent)]
+    if locks:
+        lock = parse_toml(read_text(locks[0].parent, locks[0].name), locks[0].name)
+        packages = [package for package in lock.get("package", ()) if "version" in package]
+        pins = [(str(package["name"]), str(package["version"])) for package in packages]
+    elif "requirements.txt" in names:  # as pip-tools compiles it
+        pins = _PIN.findall(_requirements(folder, "requirements.txt"))
+    else:
+        return ()
+    # A package with several versions has one for each platform, between which uv chooses again.
+    counts = Counter(name for name, _ in set(pins))
+    return tuple(sorted({f"{name}=={version}" for name, version in pins if counts[name] == 1}))
+
+
+def _is_workspace(folder: Path) -> bool:
+    has_files = all((folder / name).is_file() for name in ("uv.lock", "pyproject.toml"))
+    return has_files and "[tool.uv.workspace]" in read_text(folder, "pyproject.toml")
+
+
+def _member_folders(folder: Path, declaration: Declaration) -> list[str]:
+    """Return the folders from which the members of a uv workspace are imported."""
+    if declaration.source != "uv.lock":
+        return []
+    packages = parse_toml(read_text(folder, "uv.lock"), "uv.lock").get("package", ())
+    members = (str(package.get("source", {}).get("editable", ".")) for package in packages)
+    inside = sorted(member for member in members if member != "." and not name_problem(member))
+    return [path for member in inside for path in (member, f"{member}/src")]
 
 
 def _inline_metadata(folder: Path, scripts: Iterable[str]) -> Iterator[dict[str, Any]]:
@@ -324,6 +351,9 @@ def _resolve(folder: Path, declaration: Declaration, lowest: str, previous: str)
         if previous:
             lock.write_text(previous)
         inputs = [*filter(None, [source]), str(extra), "--overrides", str(overrides)]
+        if declaration.pins:
+            (pins := Path(name, "pins.txt")).write_text("\n".join(declaration.pins))
+            inputs += ["--constraints", str(pins)]
         run_uv(
             folder,
             "pip",

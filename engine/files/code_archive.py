@@ -7,7 +7,9 @@ compression, it can neither reach out of its folder nor expand beyond its own si
 from __future__ import annotations
 
 import os
+import re
 import tarfile
+import tomllib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path, PurePosixPath
@@ -131,3 +133,14 @@ def _folders_of(names: Iterable[str]) -> set[str]:
     innermost = {name.rpartition("/")[0] for name in names}
     paths = (PurePosixPath(folder) for folder in innermost if folder)
     return {str(folder) for path in paths for folder in (path, *path.parents[:-1])}
+
+
+def import_folders(code: str, lock: bytes) -> list[str]:
+    r"""Return the folders from which a job's Python imports, given where its code is unpacked.
+
+    >>> import_folders("/code", b'[tool.chronos]\npaths = ["lib", "$(id)"]')
+    ['/code', '/code/src', '/code/lib']
+    """
+    paths = tomllib.loads(lock.decode()).get("tool", {}).get("chronos", {}).get("paths", ())
+    plain = [path for path in map(str, paths) if re.fullmatch(r"[\w./-]+", path)]
+    return [code, *(f"{code}/{path}" for path in ("src", *plain))]

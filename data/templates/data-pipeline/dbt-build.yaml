@@ -78,16 +78,11 @@ job:
         if passes_dates; then options+=(--vars="$(dates_as_json)"); fi
         if [ -n "$TARGET" ]; then options+=(--target="$TARGET"); fi
 
-        # By default, dbt chooses the batches of a microbatch model by the clock, which suits only
-        # the latest hour or day.
+        # By default, dbt chooses the batches of a microbatch model by the clock.
         if [ -n "${CHRONOS_PERIOD_START:-}" ] && [ -z "${DBT_EVENT_TIME_START:-}" ]; then
-          start=$(date -d "$CHRONOS_PERIOD_START" +%s) end=$(date -d "$CHRONOS_PERIOD_END" +%s)
-          has_later_period_ended=$(($(date +%s) >= end + (end - start)))
-          is_longer_than_a_day=$((end - start > 25 * 3600))
-          if ((has_later_period_ended || is_longer_than_a_day)); then
-            DBT_EVENT_TIME_START=$(date -u -d "@$start" +%FT%T) DBT_EVENT_TIME_END=$(date -u -d "@$end" +%FT%T)
-            export DBT_EVENT_TIME_START DBT_EVENT_TIME_END
-          fi
+          DBT_EVENT_TIME_START=$(date -u -d "$CHRONOS_PERIOD_START" +%FT%T)
+          DBT_EVENT_TIME_END=$(date -u -d "$CHRONOS_PERIOD_END" +%FT%T)
+          export DBT_EVENT_TIME_START DBT_EVENT_TIME_END
         fi
 
         is_in_code() { [[ $PROJECT != /* ]]; }

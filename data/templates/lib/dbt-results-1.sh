@@ -113,7 +113,7 @@ def metrics_of(nodes):
 
 
 def has_failed(node):
-    return node["status"] in ("error", "fail")
+    return node["status"] in ("error", "fail", "partial success")
 
 
 def failure_message(failed):

@@ -19,6 +19,7 @@ from engine.dispatch.commands.environments import Environments
 from engine.dispatch.commands.launch import Account, Mount, Refused, own_account, with_search_path
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.work_area import WorkArea, hand_over, remove_tree
+from engine.files.code_archive import import_folders
 from engine.files.names import name_problem
 from engine.logs.writer import LogWriter
 from engine.model.jobs.code import notebook_of
@@ -135,7 +136,7 @@ class Workspace:
             )
             command, shared = environment.applied_to(command), [environment.home, environment.tools]
         return Prepared(
-            remaining(), self._with_folders(command), [*self._mounts().values(), *shared]
+            remaining(), self._with_folders(command, lock), [*self._mounts().values(), *shared]
         )
 
     async def _fetch_upstream(self, files: Sequence[UpstreamFile]) -> None:
@@ -166,7 +167,7 @@ class Workspace:
             for name in self._variables
         }
 
-    def _with_folders(self, command: Command) -> Command:
+    def _with_folders(self, command: Command, lock: bytes = b"") -> Command:
         """Return a command with the variables for the folders. With code, it starts there."""
         paths = {name: mount.path_for(command) for name, mount in self._mounts().items()}
         env = {FILES_VARIABLE: _NO_FOLDER, **paths, **command.env}
@@ -174,7 +175,7 @@ class Workspace:
             return command.model_copy(update={"env": env})
         if not self._order.stores_log:  # the job handles data that must not be stored
             env = {STACK_VARIABLE: "off"} | env
-        env = with_search_path(env, "PYTHONPATH", code, f"{code}/src")
+        env = with_search_path(env, "PYTHONPATH", *import_folders(code, lock))
         run = notebook_command(path) if (path := notebook_of(command.run)) else command.run
         update = {"env": env, "directory": command.directory or code, "run": run}
         return command.model_copy(update=update)

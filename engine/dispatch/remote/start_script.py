@@ -14,7 +14,7 @@ from typing import Final
 
 from engine.dispatch.commands.launch import interpreter_of
 from engine.dispatch.commands.workspace import CODE_VARIABLE, notebook_command
-from engine.files.code_archive import LOCK
+from engine.files.code_archive import LOCK, import_folders
 from engine.model.jobs.code import notebook_of
 from engine.model.jobs.job import UPSTREAM_VARIABLE
 from engine.model.runs.report import FILES_VARIABLE, OUTPUT_VARIABLE
@@ -122,7 +122,7 @@ def start_script(
     main = [_packages(lock)] if lock else []
     if has_code:
         # The job's own modules come before any that the image has on its path.
-        folders = [f"{ROOT}/{CODE}", f"{ROOT}/{CODE}/src", *([f"{ROOT}/{TOOLS}"] if lock else [])]
+        folders = [*import_folders(f"{ROOT}/{CODE}", lock), *([f"{ROOT}/{TOOLS}"] if lock else [])]
         main.append(f'export PYTHONPATH="{":".join(folders)}${{PYTHONPATH:+:$PYTHONPATH}}"\n')
     # Without a directory or code, the command starts in the image's working directory.
     if directory := command.directory or (f"{ROOT}/{CODE}" if has_code else ""):

@@ -14,11 +14,13 @@ from app.client.code_lock import lock_of, template_commands
 from app.client.code_packing import pack
 from engine.core import limits
 from engine.core.errors import InvalidDocument
+from engine.files.code_archive import import_folders
 from engine.files.uv import find_uv
 from tests.kit.projects import package_index, write_files
 
 KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\n" + "b3BlbnNzaC1rZXk" * 4
 PROJECT = '[project]\nname = "sales"\nversion = "1"\ndependencies = ["tiny"]\n'
+OTHER_LOCK = """package = [{name = "tiny", version = "1.0"}, {name = "pytest", version = "8"}]"""
 INLINE = '# /// script\r\n# dependencies = ["tiny", "chronos-client"]\r\n# ///\r\n'
 
 
@@ -155,14 +157,31 @@ def test_a_new_package_leaves_the_others_at_their_versions(tmp_path, index):
     assert locked(tmp_path, earlier=[earlier]) == {"httpx": "1.0", "tiny": "1.0"}
 
 
-def test_the_export_of_another_lock_decides(tmp_path, index):
+@pytest.mark.parametrize(
+    "lock",
+    [
+        {"job/poetry.lock": OTHER_LOCK, "job/requirements.txt": "tiny==2.0"},
+        {"pyproject.toml": "[tool.uv.workspace]", "uv.lock": OTHER_LOCK},
+        {"job/requirements.txt": "tiny==1.0 \\\n    --hash=sha256:0\npytest==8"},
+    ],
+    ids=["poetry", "workspace", "pip-tools"],
+)
+def test_another_tools_lock_decides_the_versions(tmp_path, index, lock):
     index.publish("tiny", "2.0")
-    workspace = {"pyproject.toml": "[tool.uv.workspace]", "uv.lock": ""}
-    write_files(tmp_path, workspace | {"job/pyproject.toml": PROJECT})
-    with pytest.raises(InvalidDocument, match="uv export"):
-        locked(tmp_path / "job")
-    write_files(tmp_path, {"job/requirements.txt": "tiny==1.0"})
+    write_files(tmp_path, lock | {"job/pyproject.toml": PROJECT})
     assert locked(tmp_path / "job") == {"tiny": "1.0"}
+
+
+def test_the_members_of_a_workspace_are_imported_from_the_code(tmp_path, index):
+    root = PROJECT.replace("tiny", "lib") + '[tool.uv.workspace]\nmembers = ["packages/*"]\n'
+    root += "[tool.uv.sources]\nlib = {workspace = true}\n"
+    member = PROJECT.replace("sales", "lib")
+    write_files(tmp_path, {"pyproject.toml": root, "packages/lib/pyproject.toml": member})
+    subprocess.run([find_uv(), "lock", "--quiet"], cwd=tmp_path, check=True)
+    assert locked(tmp_path) == {"tiny": "1.0"}
+    assert "/code/packages/lib/src" in import_folders(
+        "/code", lock_of(tmp_path, names(tmp_path), [])
+    )
 
 
 def test_the_users_own_lock_decides(tmp_path, index):
@@ -182,7 +201,8 @@ def test_the_users_own_lock_decides(tmp_path, index):
         ({"requirements.txt": "pandsa"}, "pandsa"),
         ({"pyproject.toml": "[project"}, "pyproject.toml"),
         ({"environment.yml": "dependencies: [pandas]"}, "export them to requirements.txt"),
-        ({"pyproject.toml": PROJECT, "poetry.lock": ""}, "poetry export"),
+        ({"setup.cfg": "[options]\ninstall_requires = tiny"}, "export them to requirements.txt"),
+        ({"pyproject.toml": PROJECT.replace("tiny", "tiny>1"), "poetry.lock": OTHER_LOCK}, "tiny"),
     ],
 )
 def test_packages_that_cannot_be_locked_are_refused(tmp_path, index, files, cause):

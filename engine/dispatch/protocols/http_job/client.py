@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Mapping
 from typing import Any, Final
 
 import httpx
-import msgspec
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
@@ -174,7 +174,7 @@ def field_of(content: bytes, path: str) -> Any:
     (7, None)
     """
     try:
-        value = msgspec.json.decode(content)
+        value = json.loads(content)  # it accepts NaN, which Python servers write
     except (ValueError, RecursionError):
         return None
     for name in path.split("."):
