@@ -414,7 +414,9 @@ class Executions:
                 context = completed_context(self._view, job, run, context)
                 return request_of(self._view, job, run, context, command.change)
         except ExpressionError as error:
-            raise InvalidDocument([Problem("inputs", str(error))]) from None
+            lacks_outputs = spec.reads_upstream and "run.upstream" in str(error)
+            hint = "to read those of a day, use chronosctl job run --date" if lacks_outputs else ""
+            raise InvalidDocument([Problem("inputs", str(error), hint)]) from None
 
     async def cancel(self, execution_id: str, *, actor: str, request_id: str) -> None:
         """Cancel a run that has not finished.

@@ -35,6 +35,7 @@ SEARCHED_WORK: Final = 100
 """How far back a run by hand looks for a success of an upstream job."""
 _NO_RESULT: Final = "no run of it has succeeded for this period, or it was only marked as done"
 _LOST: Final = "a restore or retention has removed its run from the history"
+_WRONG: Final = "its period is marked as wrong"
 _MOVED: Final = "it was written before its job moved from another namespace"
 _OTHER_NAMESPACE: Final = "it ran in another namespace; make its job a dependency to get its files"
 
@@ -54,14 +55,14 @@ class UpstreamSearch:
     Attributes:
         files: the files, by their paths in `CHRONOS_UPSTREAM`.
         absent: the reason for each folder that is left out.
-        lost: the folders of successful runs that the history lacks, which fail the run.
+        lost: the reason for each folder without which the run fails.
     """
 
     def __init__(self, view: View, history: Readable, now_us: Instant):
         self._view, self._history, self._now_us = view, history, now_us
         self.files: list[RunFile] = []
         self.absent: dict[str, str] = {}
-        self.lost: list[str] = []
+        self.lost: dict[str, str] = {}
 
     def add_for(self, run: _Run, workflow: _Run | None, step: str) -> None:
         """Add the files of a run's dependencies, and for a step those of its workflow."""
@@ -82,26 +83,28 @@ class UpstreamSearch:
                 name: each for name, each in found.items() if name.split("/")[0] not in taken
             }
             missing = [name for name, each in folders.items() if not each]
-            if missing and context.cause.has_fire_time and self._has_lost_run(upstream, context):
-                self.lost += missing
+            if missing and (problem := self._why_files_are_lost(job, context, upstream)):
+                self.lost |= dict.fromkeys(missing, problem)
             else:
                 self.absent |= dict.fromkeys(missing, _NO_RESULT)
             runs = {name: each for name, each in folders.items() if each}
             self._add(runs, upstream.namespace, may_have_moved=True)
 
-    def _has_lost_run(self, upstream: Job, context: RunContext) -> bool:
-        """Return whether the upstream may have stored files in a success that the history lacks."""
+    def _why_files_are_lost(self, job: Job, context: RunContext, upstream: Job) -> str:
+        """Return why a run must not succeed without an upstream job's files, or ""."""
         if not any(part.has_workspace for part in upstream.spec.parts):
-            return False
-        end_us = (
-            context.needs[upstream.id][1] - 1 if upstream.id in context.needs else context.fire_us
-        )
-        work = self._view.dependency_outcome(upstream.id, min(end_us, self._now_us))
-        if work is None or not work.has_result or work.reason_code is Reason.MARKED_DONE:
-            return False
+            return ""
+        needed = context.needs.get(upstream.id)
+        at_us = min(needed[1] - 1 if needed else context.fire_us, self._now_us)
+        if (work := self._view.dependency_outcome(upstream.id, at_us)) is None:
+            return ""
+        if not context.cause.has_fire_time:  # its empty result would replace that of its period
+            return _WRONG if work.is_wrong and job.spec.covers else ""
+        if not work.has_result or work.reason_code is Reason.MARKED_DONE:
+            return ""
         period = {upstream.id: (work.fire_us, work.last_us + 1)}
         recorded = read_work(self._history, period, whole=period, with_steps=True)
-        return not any(each.status is Status.SUCCESS for each in recorded)
+        return "" if any(each.status is Status.SUCCESS for each in recorded) else _LOST
 
     def _add(
         self, folders: dict[str, ExecutionId], namespace: str, *, may_have_moved: bool = False
@@ -144,8 +147,8 @@ def upstream_files(
         for folder, reason in search.absent.items()
     )
     lost = (
-        UpstreamFile(path=f"{folder}/*", namespace="", size_bytes=0, problem=_LOST)
-        for folder in search.lost
+        UpstreamFile(path=f"{folder}/*", namespace="", size_bytes=0, problem=problem)
+        for folder, problem in search.lost.items()
     )
     return *files, *absent, *lost
 
@@ -226,7 +229,7 @@ def _dependency_folders(
         period = {upstream.id: times or (0, at + 1)}
         recent = read_work(history, period, whole=period, with_steps=True, most=SEARCHED_WORK)
         found = results_of(history, upstream, recent)
-        results += [work for work in recent if work.has_result and work.key in found]
+        results += [work for work in recent if work.key in found]
         real |= {key: result.run for key, result in found.items()}
     if has_parts:
         return {f"{name}/{_part_name(upstream, work)}": real.get(work.key, "") for work in results}

@@ -10,11 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from msgspec import structs
 from starlette.requests import Request
 
 from app.api.deps import actor_of, node_services
 from app.features.work.candidates import Candidate, all_candidates, is_latest
 from app.features.work.past_work import PastWork
+from app.features.work.results import CurrentResult
 from app.features.work.selection import chains_of, with_downstream
 from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument
@@ -109,7 +111,9 @@ def find_out_of_date(
             for each in all_candidates(view, past, chain)
             if not each.job.spec.latest_only or is_latest(view, each.job, each.work, now_us)
         ]
-        found |= _judge(history, candidates)
+        involved = _with_upstream(view, [*chain]).values()
+        results = {key: result for job in involved for key, result in past.results(job).items()}
+        found |= _judge(history, candidates, results)
     in_periods = {key: each for key, each in found.items() if _is_in(each.work, periods)}
     return Findings(in_periods, unchecked)
 
@@ -150,29 +154,43 @@ def _replaced_times(
     return {key: (first_us, last_us + 1) for key, first_us, last_us in rows if key in jobs}
 
 
-def _judge(history: Readable, candidates: Sequence[Candidate]) -> dict[str, OutOfDate]:
+def _judge(
+    history: Readable, candidates: Sequence[Candidate], results: Mapping[str, CurrentResult]
+) -> dict[str, OutOfDate]:
     """Return the out-of-date work among candidates that come after the work that they need."""
     successes = [each for each in candidates if each.work.outcome is Outcome.SUCCEEDED]
-    times = _input_times(history, [each for each in successes if any(_repeats(each))])
+    judged = [_with_latest_run(each, results.get(each.work.key)) for each in successes]
+    times = _input_times(history, [each for each in judged if any(_changes(each, results))])
     found: dict[str, OutOfDate] = {}
-    for candidate in successes:
-        work = candidate.work
-        if reason := _reason(candidate, times, found):
-            found[work.key] = OutOfDate(work, reason)
+    for listed, candidate in zip(successes, judged, strict=True):
+        if reason := _reason(candidate, results, times, found):
+            found[listed.work.key] = OutOfDate(listed.work, reason)
     return found
 
 
+def _with_latest_run(candidate: Candidate, result: CurrentResult | None) -> Candidate:
+    """Return work with the run that has since replaced its result, as one by hand can."""
+    work = candidate.work
+    if result is None or work.is_wrong or result.decided_index <= work.decided_index:
+        return candidate
+    times = {"decided_index": result.decided_index, "decided_us": result.decided_us}
+    return candidate._replace(work=structs.replace(work, run=result.run, reason_code=None, **times))
+
+
 def _reason(
-    candidate: Candidate, times: Mapping[str, _InputTimes], found: Mapping[str, OutOfDate]
+    candidate: Candidate,
+    results: Mapping[str, CurrentResult],
+    times: Mapping[str, _InputTimes],
+    found: Mapping[str, OutOfDate],
 ) -> str:
     job, work, required = candidate
     if work.is_wrong:
         return work.reason
     is_accepted = work.reason_code is Reason.MARKED_DONE
-    for name, other in _repeats(candidate):
-        taken_us = times[work.run].by_hand_us if other.is_by_hand else times[work.run].taken_us
-        if other.decided_index > work.decided_index or other.decided_us > taken_us:
-            event = "was marked as wrong" if other.is_wrong else "has run again"
+    for name, change in _changes(candidate, results):
+        taken_us = times[work.run].by_hand_us if change.is_by_hand else times[work.run].taken_us
+        if change.decided_index > work.decided_index or change.decided_us > taken_us:
+            event = "was marked as wrong" if change.is_withdrawn else "has run again"
             return f"{_shown(job, name)} {event}"
     for name, works in () if is_accepted else required.items():
         if any(other.key in found for other in works):
@@ -186,13 +204,14 @@ def _shown(job: Job, upstream: str) -> str:
     return upstream.removeprefix(f"{job.namespace}/")
 
 
-def _repeats(candidate: Candidate) -> Iterator[tuple[str, WorkRecord]]:
-    """Yield the needed work whose result comes from a repeat, with the name of its job."""
+def _changes(
+    candidate: Candidate, results: Mapping[str, CurrentResult]
+) -> Iterator[tuple[str, CurrentResult]]:
+    """Yield the needed results that are not those of a first run, each with its job's name."""
     for name, works in candidate.required.items():
-        for work in works:
-            has_new_result = work.is_repeated and work.outcome is Outcome.SUCCEEDED
-            if has_new_result and work.reason_code is not Reason.MARKED_DONE:
-                yield name, work
+        for result in (results.get(work.key) for work in works):
+            if result and not result.is_first:
+                yield name, result
 
 
 def _input_times(history: Readable, candidates: Sequence[Candidate]) -> dict[str, _InputTimes]:

@@ -12,7 +12,7 @@ from msgspec import structs
 
 from app.api.problems import invalid
 from app.features.work.past_schedules import JobChange, PastSchedules
-from app.features.work.results import CurrentResult, results_of
+from app.features.work.results import CurrentResult, results_with_withdrawn
 from engine.core import limits
 from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.ids import Instant, JobId
@@ -94,12 +94,20 @@ class PastWork:
 
     def timeline(self, job: Job) -> list[WorkRecord]:
         """Return the work of a job that dependencies can ask for, each with its current result."""
-        works = [
+        results = self.results(job)
+        return [_with_result(work, results.get(work.key)) for work in self._dependable(job)]
+
+    def results(self, job: Job) -> Mapping[str, CurrentResult]:
+        """Return the results of a job's timeline, including withdrawn ones, by their work's key."""
+        if job.id not in self._results:
+            works = self._dependable(job)
+            self._results[job.id] = results_with_withdrawn(self._history, job, works)
+        return self._results[job.id]
+
+    def _dependable(self, job: Job) -> list[WorkRecord]:
+        return [
             work for work in self.of(job) if work.cause.has_fire_time or not job.spec.has_schedule
         ]
-        if job.id not in self._results:
-            self._results[job.id] = results_of(self._history, job, works)
-        return [_with_result(work, self._results[job.id].get(work.key)) for work in works]
 
     def outputs(self, runs: Sequence[str]) -> dict[str, dict[str, str]]:
         """Return the outputs of some finished runs."""
@@ -135,7 +143,9 @@ class PastWork:
 
     def _add_dependencies(self, jobs: Sequence[Job]) -> set[JobId]:
         """Extend the periods to the earlier work that dependencies need, and return those jobs."""
-        dependents = {job.id: self._periods[job.id] for job in jobs if job.spec.dependencies}
+        # A dependent has no period if its upstream job was renamed after the jobs were chosen.
+        with_period = (job for job in jobs if job.id in self._periods)
+        dependents = {job.id: self._periods[job.id] for job in with_period if job.spec.dependencies}
         previous = self._extend_backwards({*dependents})
         upstream_ids = set()
         for job_id, (start_us, end_us) in dependents.items():
@@ -292,7 +302,7 @@ def _work_at(period: WorkRecord, fire_us: Instant, original_us: Instant) -> Work
 
 def _with_result(work: WorkRecord, result: CurrentResult | None) -> WorkRecord:
     """Return successful work as its dependents see it: with the run that they build on."""
-    if result is None or not work.has_result or result.run == work.run:
+    if result is None or result.is_withdrawn or not work.has_result or result.run == work.run:
         return work
     return structs.replace(
         work,
@@ -301,6 +311,5 @@ def _with_result(work: WorkRecord, result: CurrentResult | None) -> WorkRecord:
         decided_us=result.decided_us,
         reason_code=None,
         is_repeated=not result.is_first,
-        is_by_hand=result.is_by_hand,
         has_other_result=True,
     )

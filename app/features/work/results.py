@@ -8,7 +8,8 @@ request has its own.
 | A scheduled run, a repeat or a run by hand succeeds | It is the result. |
 | A run with other inputs, or a workflow's step, succeeds | It is the result if there is none. |
 | The work is marked as wrong | The result is withdrawn. |
-| The work is marked as done | The result stays, and is no longer withdrawn. |
+| The wrong work is marked as done | The result is restored. |
+| A failed repeat is marked as done | Nothing changes. |
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ class CurrentResult(NamedTuple):
     Attributes:
         is_first: whether it is the work's own first run, so that it has replaced nothing.
         is_by_hand: whether it was started for no fire time, as by **Run now**.
+        is_withdrawn: whether it was marked as wrong. `run` and the times are then the mark's.
     """
 
     run: ExecutionId
@@ -41,10 +43,11 @@ class CurrentResult(NamedTuple):
     decided_us: Instant
     is_first: bool
     is_by_hand: bool
+    is_withdrawn: bool = False
 
 
 class _Event(NamedTuple):
-    """A row of `result_events.sql`: a successful run, or a mark."""
+    """A row of `result_events.sql`: a successful run, or a mark, which may follow a lost run."""
 
     run: ExecutionId
     fire_us: Instant
@@ -55,12 +58,21 @@ class _Event(NamedTuple):
     is_repeat: bool = False
     has_other_inputs: bool = False
     stands_in_us: Instant = 0
+    follows_run: bool = False
 
 
 def results_of(
     history: Readable, job: Job, works: Sequence[WorkRecord]
 ) -> dict[str, CurrentResult]:
     """Return the result of each piece of a job's work that has one, by its key. It blocks."""
+    found = results_with_withdrawn(history, job, works)
+    return {key: result for key, result in found.items() if not result.is_withdrawn}
+
+
+def results_with_withdrawn(
+    history: Readable, job: Job, works: Sequence[WorkRecord]
+) -> dict[str, CurrentResult]:
+    """Like `results_of`, but with the results that are marked as wrong."""
     works = [work for work in works if work.run and not work.is_range]
     originals = {work.fire_us: work.original_us for work in works}
 
@@ -102,17 +114,25 @@ def _events(history: Readable, job: Job, works: Sequence[WorkRecord]) -> list[_E
 def _result(job: Job, events: Iterable[_Event]) -> CurrentResult | None:
     regular: _Event | None = None
     fallback: _Event | None = None
-    is_withdrawn = False
+    wrong_mark: _Event | None = None
     for event in events:
         is_step_of_scheduled_job = event.cause == Trigger.WORKFLOW and job.spec.has_schedule
-        if event.reason_code in (Reason.MARKED_DONE, Reason.MARKED_WRONG):
-            is_withdrawn = event.reason_code == Reason.MARKED_WRONG
+        if event.reason_code == Reason.MARKED_WRONG:
+            wrong_mark = event
+        elif event.reason_code == Reason.MARKED_DONE:
+            wrong_mark = wrong_mark if event.follows_run else None
         elif event.has_other_inputs or is_step_of_scheduled_job:
             fallback = event
         else:
-            regular, is_withdrawn = event, False
-    if is_withdrawn or not (event_of_result := regular or fallback):
+            regular, wrong_mark = event, None
+    if not (chosen := wrong_mark or regular or fallback):
         return None
-    run, _, index, at_us, _, cause, is_repeat, *_ = event_of_result
-    is_by_hand = job.spec.has_schedule and cause not in (Trigger.SCHEDULE, Trigger.BACKFILL)
-    return CurrentResult(run, index, at_us, not (is_repeat or is_by_hand), is_by_hand)
+    is_by_hand = job.spec.has_schedule and chosen.cause not in (Trigger.SCHEDULE, Trigger.BACKFILL)
+    return CurrentResult(
+        chosen.run,
+        chosen.decided_index,
+        chosen.decided_us,
+        is_first=not (chosen.is_repeat or is_by_hand),
+        is_by_hand=is_by_hand,
+        is_withdrawn=wrong_mark is not None,
+    )

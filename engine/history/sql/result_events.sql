@@ -3,7 +3,8 @@
 SELECT
     id, epoch_us(scheduled_time), raft_index, epoch_us(completed_at), coalesce(reason_code, ''),
     coalesce(run_contexts.cause, trigger), trigger IN ('replay', 'backfill'),
-    coalesce((data ->> 'deviation') = 'inputs', false), coalesce((data ->> 'stands_in_us')::BIGINT, 0)
+    coalesce((data ->> 'deviation') = 'inputs', false), coalesce((data ->> 'stands_in_us')::BIGINT, 0),
+    coalesce(replay_of, '') <> ''
 FROM (
     FROM executions
     WHERE job_id = $job AND scheduled_time >= make_timestamp($since) AND scheduled_time < make_timestamp($until)

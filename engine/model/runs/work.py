@@ -32,7 +32,7 @@ class WorkRecord(Value, frozen=True, kw_only=True):
         released_us: when its run stopped waiting for dependencies; 0 if it never waited.
         while_disabled: the job was disabled, but has no schedule or was started automatically.
         has_other_result: `run` and its times are those of the result that dependents get, and not
-            of the run that decided the outcome. `is_by_hand` says that it had no fire time.
+            of the run that decided the outcome.
     """
 
     key: str
@@ -56,7 +56,6 @@ class WorkRecord(Value, frozen=True, kw_only=True):
     released_us: Instant = 0
     while_disabled: bool = False
     has_other_result: bool = False
-    is_by_hand: bool = False
 
     @property
     def is_range(self) -> bool:

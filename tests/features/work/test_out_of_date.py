@@ -177,6 +177,30 @@ async def test_a_wrong_mark_that_is_taken_back_restores_the_result(pipeline):
     assert pipeline.done == ["load/extract_10"]
 
 
+async def test_a_wrong_result_stays_withdrawn_after_a_failed_repeat_is_marked_as_done(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    await mark(pipeline, "extract", mark_wrong=True)
+    pipeline.failing = {"extract/10"}
+    await pipeline.repair("extract")
+    assert sorted(await pipeline.outstanding()) == ["extract/10", "load/10"]
+    await mark(pipeline, "extract", mark_done=True)
+    assert await pipeline.outstanding() == ["load/10"]
+
+
+async def test_a_rerun_by_hand_that_brings_back_replaced_values_is_out_of_date(pipeline):
+    await add_reader(pipeline)
+    pipeline.run_until("11 09:00")
+    by_hand = await pipeline.call("jobs/default/load/trigger", {})
+    pipeline.run_until("11 10:00")
+    await correct_extract(pipeline)
+    await pipeline.run_date("extract", 10, downstream=True)
+    assert await pipeline.outstanding() == []
+    pipeline.run_until("11 11:00")
+    await pipeline.call(f"executions/{by_hand['id']}/replay", {})
+    assert (pipeline.done[-1], await pipeline.outstanding()) == ("load/extract_10", ["load/10"])
+
+
 async def test_a_wrong_mark_withdraws_the_result_of_a_run_by_hand(pipeline):
     await add_reader(pipeline)
     pipeline.run_until("11 09:00")
