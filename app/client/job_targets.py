@@ -12,8 +12,13 @@ def target_options(job: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def host_of(job: Mapping[str, Any]) -> str:
-    """Return the label `host` of a command's worker, or ""."""
-    return str((target_options(job).get("labels") or {}).get("host", ""))
+    """Return the label `host` of a command's worker, or the one that all steps share, or ""."""
+    options = target_options(job)
+    parts = [node.get("config") or {} for node in (options.get("nodes") or {}).values()] or [
+        options
+    ]
+    hosts = {str((part.get("labels") or {}).get("host", "")) for part in parts}
+    return hosts.pop() if len(hosts) == 1 else ""
 
 
 def action_of(job: Mapping[str, Any]) -> str:

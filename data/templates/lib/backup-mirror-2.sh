@@ -5,13 +5,17 @@
 copy=${DESTINATION:?}
 mirror_files=0 mirror_bytes=0 created_at= is_missing=false
 
-# The source is measured without these options, so they could hide that the copy is incomplete.
+# Options that would defeat the checks. The source is measured without any filter in them.
 for option in "${extra_options[@]}"; do
-  case $option in
-    -n | --dry-run) fail "Remove $option from extra_options, because nothing would be copied." ;;
-    --exclude* | --include* | --filter* | --files-from* | --m[ai][xn]-[sa]* | --one-file-system | --cvs-exclude | -[fFxC])
-      ! $DELETE || fail "With delete, the option $option could hide a loss of files. Remove it from extra_options, and use exclude." ;;
-  esac
+  letters=
+  if [[ $option =~ ^-([a-zA-Z]+)$ ]]; then letters=${BASH_REMATCH[1]}; fi
+  if [[ $option == --dry-run || $letters == *n* ]]; then
+    fail "Remove $option from extra_options, because nothing would be copied."
+  elif [[ $option == --del* && $option != --delay* ]]; then
+    fail "Remove $option from extra_options, and set delete=true, which first checks the size of the source."
+  elif $DELETE && [[ $option =~ ^--(exclude|include|filter|files-from|m(ax|in)-(size|age)|one-file-system|cvs-exclude) || $letters == *[fFxC]* ]]; then
+    fail "With delete, the option $option could hide a loss of files. Remove it from extra_options, and use exclude."
+  fi
 done
 
 # The mounts of another machine cannot be seen, but the last copy vanishes with its disk.
@@ -44,9 +48,23 @@ make_copy() {
 }
 
 verify_copy() {
-  local lines
+  local lines path
   lines=$(differences)
   judge_differences "$lines"
+  # Another file that is being written does not explain why this one differs.
+  while IFS= read -r path; do
+    if [ -f "./$path" ] && ! has_changed "./$path"; then fail "The copy differs from its source: $path"; fi
+  done <<<"$(head -n 100 <<<"$lines")"
+}
+
+# has_changed PATH: a file that was moved with its directory shows that only in the directory.
+has_changed() {
+  local path=$1
+  while [[ $path == */* ]]; do
+    [ -z "$(find "$path" -prune -cmin -$((SECONDS / 60 + 1)) 2>&1)" ] || return 0
+    path=${path%/*}
+  done
+  return 1
 }
 
 compare_with_mirror() {

@@ -21,11 +21,11 @@ enter_source() {
     paths+=("${given%/}") sources+=("$PWD") members+=(".${PWD%/}")
   done <<<"$(awk '{ gsub(/, *\//, "\n/"); print }' <<<"${SOURCE:?}")"
   if ((${#sources[@]} == 1)); then members=(.); else cd /; fi
-  for index in "${!members[@]}"; do exclude_from "${members[index]}" "${paths[index]}"; done
+  for index in "${!members[@]}"; do exclude_from "${members[index]}" "${paths[index]}" "${paths[@]}"; done
 }
 
-# exclude_from MEMBER PATH: a pattern without a slash is a name at any depth. Any other is a path,
-# either in full or from the source.
+# exclude_from MEMBER PATH ALL_PATHS...: a pattern without a slash is a name at any depth. Any other
+# is a path, either in full or from the source.
 exclude_from() {
   local top pattern deeper is_at_any_depth
   top=$(escape_pattern <<<"$1")
@@ -33,6 +33,7 @@ exclude_from() {
     is_at_any_depth=false
     case $pattern in
       "$2"/*) pattern=${pattern#"$2"} ;;
+      /*) if is_below_any "$pattern" "${@:3}"; then continue; fi ;; # it names a path in another source
       ./*) pattern=${pattern#.} ;;
       '**/'*) pattern=${pattern#'**/'} is_at_any_depth=true ;;
     esac
@@ -50,18 +51,21 @@ exclude_from() {
   done <<<"$(tr , '\n' <<<"/lost+found,${EXCLUDE:-}")"
 }
 
+# is_below_any PATH DIRECTORIES...
+is_below_any() {
+  local directory
+  for directory in "${@:2}"; do
+    if [[ $1 == "$directory"/* ]]; then return 0; fi
+  done
+  return 1
+}
+
 list_source() { find "${members[@]}" \( "${pruned[@]}" \) -prune -o "$@"; }
 # The copying program reports what cannot be read.
 find_in_source() { list_source "$@" 2>/dev/null || true; }
 
 # is_in_source REAL_PATH
-is_in_source() {
-  local source
-  for source in "${sources[@]}"; do
-    if [[ $1/ == "${source%/}"/* ]]; then return 0; fi
-  done
-  return 1
-}
+is_in_source() { is_below_any "$1/" "${sources[@]%/}"; }
 
 # require_outside_source PATH: a copy inside its source would contain all earlier copies.
 require_outside_source() {
@@ -145,7 +149,7 @@ find_outside_links() {
     [ -d "$link" ] || [ -f "$link" ] || continue
     target=$(readlink -f "$link")
     case $target/ in
-      (/usr/bin/* | /usr/lib/* | /usr/share/* | /proc/* | /run/*) ;;
+      (/usr/bin/* | /usr/sbin/* | /usr/lib/* | /usr/libexec/* | /usr/share/* | /proc/* | /run/*) ;;
       (*) is_in_source "$target" || printf '%s\n' "${link#./}" ;;
     esac
   done)

@@ -7,6 +7,7 @@ import os
 import shutil
 import socket
 import subprocess
+import tarfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, chdir, suppress
@@ -473,8 +474,24 @@ def test_a_disk_inside_the_source_that_is_no_longer_mounted(job, subject):
 
 
 @only(Rsync)
-def test_a_mirror_that_deletes_takes_no_filter_that_it_cannot_measure(job):
+def test_a_mirror_takes_no_option_that_defeats_its_checks(job):
+    job.change(extra_options="-avn").fails("nothing would be copied")
+    job.change(extra_options="--delete").fails("set delete=true")
     job.change(delete=True, extra_options="--max-size=1m").fails("use exclude")
+
+
+@only(Tar)
+def test_a_full_path_is_excluded_from_only_its_own_source(job, subject):
+    other = subject.root / "other"
+    namesake = subject.source / other.relative_to("/") / "cache"
+    for folder in (other / "cache", namesake):
+        folder.mkdir(parents=True)
+        (folder / "file").write_text("text")
+    (other / "kept").write_text("text")
+    run = job.change(source=f"{subject.source}, {other}", exclude=f"{other}/cache").run()
+    with tarfile.open(run.outputs["backup_copy"]) as archive:
+        cached = [name for name in archive.getnames() if name.endswith("cache/file")]
+    assert cached == [f".{namesake}/file"]
 
 
 @only(Tar)
