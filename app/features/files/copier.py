@@ -154,8 +154,8 @@ class ContentCopier:
             raise NotReady(f"this node cannot store the job's code: {error}") from error
         if not await self.spread([content], CODE_COPY_S):
             raise NotReady(
-                "the job's code could not be copied to a majority of the nodes; check that they "
-                "are up, have free space, and are upgraded"
+                "the job's code could not be copied to a majority of the nodes; finish any "
+                "upgrade, and check that they are up and have free space"
             )
 
     def _check_and_renew(self, source: ContentId, content: ContentId) -> None:

@@ -101,16 +101,24 @@ class Maintenance:
         used = await asyncio.to_thread(logs.used)
         spare_bytes = logs.disk().spare_bytes(used, logs.disk_bytes_max)
         values = {"after": after, "index": upto + 1, "position": 0, "rows": PAGE_ROWS}
+        is_complete = spare_bytes > 0
         while spare_bytes > 0 and (
             rows := await asyncio.to_thread(fetch_all, node.history, _FILES_AFTER, values)
         ):
             for _, _, namespace, digest, size in rows:
                 content = ContentId(Area.FILES, namespace, digest)
-                if size < spare_bytes and not self._store.has(content, size):
-                    with suppress(ContentGone):
-                        await self._copier.fetch(content, size)
-                        spare_bytes -= size
+                if self._store.has(content, size):
+                    continue
+                if size >= spare_bytes:
+                    is_complete = False
+                    continue
+                with suppress(ContentGone):
+                    await self._copier.fetch(content, size)
+                    spare_bytes -= size
             values |= {"index": rows[-1][0], "position": rows[-1][1]}
         await asyncio.to_thread(logs.archive.set_note, _COMPARED, upto)
-        if not after:  # the node is new, and its operator waits for this line
+        # The node is new, and its operator waits for one of these lines.
+        if not after and is_complete:
             log.info("files fetched from another node")
+        elif not after:
+            log.warning("some files not fetched from another node, for lack of space")

@@ -424,3 +424,16 @@ def api_node(pair: tuple[ApiNode, httpx.AsyncClient]) -> ApiNode:
 @pytest.fixture
 def client(pair: tuple[ApiNode, httpx.AsyncClient]) -> httpx.AsyncClient:
     return pair[1]
+
+
+async def test_a_worker_that_the_cluster_no_longer_knows_registers_again(
+    api_node: ApiNode, tmp_path: Path, client: httpx.AsyncClient
+) -> None:
+    view, stop = api_node.store.view, asyncio.Event()
+    worker = new_worker(cluster_client(Edge(api_node.app)), tmp_path)
+    serving = asyncio.create_task(worker.serve(stop))
+    await wait_until(view.workers)
+    view._state.workers.known.clear()  # as after a restore from before its registration
+    await wait_until(lambda: view.workers() or serving.done())
+    stop.set()
+    await serving

@@ -349,7 +349,7 @@ class WorkerProgram:
                 failures = 0
             except (NoNodeAvailable, Denied) as error:
                 if isinstance(error, Denied):
-                    if error.field in _NAME_CONFLICT_FIELDS:
+                    if error.field in _NAME_CONFLICT_FIELDS and error.code != "NOT_FOUND":
                         raise NameTaken(str(error)) from error
                     if error.code not in STATE_CODES:
                         raise
