@@ -26,7 +26,7 @@ from engine.model.jobs.job import Job
 from engine.model.pause_document import describe_pause
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.change_document import parse_change
-from engine.model.runs.context import RunContext, first_context
+from engine.model.runs.context import Deviation, RunContext, first_context
 from engine.model.runs.execution import Change, Execution, Status, Trigger
 from engine.model.runs.inputs import takes_values, unread_inputs
 from engine.model.runs.outcome import Outcome
@@ -375,15 +375,18 @@ class Executions:
             return structs.replace(command, was_done=was_done)
         # The run repeats nothing, so it is a manual one. The user may take it for a repair.
         manual = self._context(job, command).with_inputs(command.inputs)
-        if job.spec.covers and job.spec.has_schedule:
-            day = job.dates.date_of(manual.fire_us)
-            warn(
-                f"it runs for {day}, and with the usual inputs replaces that period's result, but "
-                "does not count as its scheduled work; for "
-                f"that, use chronosctl job run {job.namespace}/{job.name} --date {day}"
-            )
         latest_us = self._view.fires(job).last_before(manual.fire_us + 1) or 0
         deviation = deviation_of(self._view, job, manual, latest_us) if latest_us else None
+        if job.spec.covers and job.spec.has_schedule:
+            day = job.dates.date_of(manual.fire_us)
+            if deviation is Deviation.INPUTS:
+                warn(f"it runs for {day} with other inputs, so that period keeps its result")
+            else:
+                warn(
+                    f"it replaces the result of {day}, but does not count as that period's "
+                    "scheduled work; for that, use "
+                    f"chronosctl job run {job.namespace}/{job.name} --date {day}"
+                )
         if deviation and (loss := self._view.loss(job.id)):
             warn(
                 f"the {loss.outcome} run of {rfc3339(loss.fire_us)} stays outstanding; "

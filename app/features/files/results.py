@@ -8,11 +8,11 @@ from collections.abc import Iterable, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from app.features.work.results import results_of
 from engine.core import limits
 from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant
 from engine.files.names import matches_pattern
+from engine.history.queries.results import results_of
 from engine.history.queries.run_files import RunFile, files_of
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable
@@ -51,7 +51,7 @@ def current_results(
             succeeded.sort(key=lambda each: not each.cause.has_fire_time)
             work = max(succeeded, key=lambda each: successes[each.key].decided_index)
         else:
-            work = max(same_period, key=lambda each: each.decided_index)
+            work = max(same_period, key=lambda each: (each.cause.has_fire_time, each.decided_index))
         run = successes[work.key].run if succeeded else work.run
         period = job.dates.period_of(work.fire_us, work.original_us)
         day = job.dates.date_of(work.fire_us, work.original_us)

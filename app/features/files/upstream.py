@@ -11,10 +11,10 @@ from typing import Final, NamedTuple
 
 from app.api.problems import Refusal
 from app.features.work.past_work import PastWork
-from app.features.work.results import results_of
 from app.node.services import Services
 from engine.core.ids import ExecutionId, Instant
 from engine.dispatch.commands.order import UpstreamFile
+from engine.history.queries.results import results_of
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.run_files import RunFile, files_of, step_runs
 from engine.history.queries.work import read_work

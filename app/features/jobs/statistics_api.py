@@ -28,13 +28,18 @@ from app.features.jobs.statistics_schemas import (
     WeekHour,
 )
 from app.node.services import Services
-from engine.core.clock import rfc3339
+from engine.core.clock import FOREVER_US, rfc3339
 from engine.core.ids import Instant
+from engine.history.queries.results import results_of
+from engine.history.queries.work import read_work
 from engine.history.readable import Ended
 from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, SampleMoments
 from engine.model.jobs.job import Job
+from engine.model.workflows.workflow import workflow_id
 
+PERIODS_MAX: Final = 10_000
+"""The summaries of metrics cover a job's latest periods, which is a year of hours."""
 router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
 )
@@ -80,14 +85,23 @@ def _period(since: str | None, until: str | None) -> Ended:
     )
 
 
-def _current_runs(services: Services, job: Job, ended: Ended) -> list[str]:
-    """Return the ID of the latest successful run of each period, or of each of its entries."""
-    runs, dates = services.queries.measured_runs(job.id, ended.ended_since), job.dates
-    by_period = {
-        (dates.position_of(fire_us, services.view.original_time(job, fire_us)), item): run_id
-        for run_id, fire_us, item in runs
+def _current_runs(services: Services, job: Job, owner: Job, ended: Ended) -> list[str]:
+    """Return the runs of a job or step that belong to the results of `owner`'s periods."""
+    period = {owner.id: (0, FOREVER_US)}
+    works = read_work(services.history, period, whole=period, with_steps=True, most=PERIODS_MAX)
+    results = results_of(services.history, owner, works)
+    if job.id == owner.id:
+        return [*{result.run for result in results.values()}]
+
+    def position_of(fire_us: Instant) -> int:
+        return owner.dates.position_of(fire_us, services.view.original_time(owner, fire_us))
+
+    with_result = {position_of(work.fire_us) for work in works if work.key in results}
+    latest = {
+        (position_of(fire_us), item): run_id
+        for run_id, fire_us, item in services.queries.measured_runs(job.id, ended.ended_since)
     }
-    return [*by_period.values()]
+    return [run_id for (position, _), run_id in latest.items() if position in with_result]
 
 
 def _date_of(services: Services, job: Job, fire_us: Instant) -> str:
@@ -96,7 +110,8 @@ def _date_of(services: Services, job: Job, fire_us: Instant) -> str:
 
 
 def _metrics(services: Services, job: Job, ended: Ended, most: int) -> list[MetricSummary]:
-    current = _current_runs(services, job, ended) if job.spec.covers else None
+    owner = services.view.job(workflow_id(job.id)) or job
+    current = _current_runs(services, job, owner, ended) if owner.spec.covers else None
     rows = services.queries.metric_statistics(job.id, most, ended, current)
     date_of = cache(partial(_date_of, services, job))
     return [

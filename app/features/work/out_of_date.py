@@ -16,13 +16,13 @@ from starlette.requests import Request
 from app.api.deps import actor_of, node_services
 from app.features.work.candidates import Candidate, all_candidates, is_latest
 from app.features.work.past_work import PastWork
-from app.features.work.results import CurrentResult
 from app.features.work.selection import chains_of, with_downstream
 from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.guard.caller import access_of
 from engine.guard.need import needs_on_job
+from engine.history.queries.results import CurrentResult
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_records import resumed_among
 from engine.history.readable import Readable, fetch_all

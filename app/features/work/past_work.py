@@ -12,10 +12,10 @@ from msgspec import structs
 
 from app.api.problems import invalid
 from app.features.work.past_schedules import JobChange, PastSchedules
-from app.features.work.results import CurrentResult, results_with_withdrawn
 from engine.core import limits
 from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.ids import Instant, JobId
+from engine.history.queries.results import CurrentResult, results_with_withdrawn
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql

@@ -6605,7 +6605,7 @@ class MetricHistories(TypedDict):
 class MetricSummary(TypedDict):
     """A metric, `cpu_ms` or `peak_memory_bytes` over a job's successful runs, also manual ones.
 
-    For a job with `covers`, only the latest success of each period counts.
+    For a job with `covers`, only the result of each period counts.
     """
 
     name: str

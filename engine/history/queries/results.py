@@ -6,7 +6,8 @@ request has its own.
 | Event | Effect |
 | --- | --- |
 | A scheduled run, a repeat or a run by hand succeeds | It is the result. |
-| A run with other inputs, or a workflow's step, succeeds | It is the result if there is none. |
+| A workflow runs the job as a step | That is the result if there is none. |
+| A run with other inputs succeeds | The same, but only once the period is marked as done. |
 | The work is marked as wrong | The result is withdrawn. |
 | The wrong work is marked as done | The result is restored. |
 | A failed repeat is marked as done | Nothing changes. |
@@ -59,6 +60,7 @@ class _Event(NamedTuple):
     has_other_inputs: bool = False
     stands_in_us: Instant = 0
     follows_run: bool = False
+    needs_mark: bool = False
 
 
 def results_of(
@@ -84,8 +86,8 @@ def results_with_withdrawn(
     groups = defaultdict[int, list[_Event]](list)
     for event in _events(history, job, works):
         groups[group_of(event.fire_us)].append(event)
-        if event.stands_in_us and not job.spec.covers:  # it counts if that fire time has no result
-            groups[event.stands_in_us].append(event._replace(has_other_inputs=True))
+        if event.stands_in_us and not job.spec.covers:
+            groups[event.stands_in_us].append(event._replace(needs_mark=True))
     results = {group: _result(job, events) for group, events in groups.items()}
     found = {work.key: results.get(group_of(work.fire_us)) for work in works}
     return {key: result for key, result in found.items() if result}
@@ -114,6 +116,7 @@ def _events(history: Readable, job: Job, works: Sequence[WorkRecord]) -> list[_E
 def _result(job: Job, events: Iterable[_Event]) -> CurrentResult | None:
     regular: _Event | None = None
     fallback: _Event | None = None
+    unconfirmed: _Event | None = None
     wrong_mark: _Event | None = None
     for event in events:
         is_step_of_scheduled_job = event.cause == Trigger.WORKFLOW and job.spec.has_schedule
@@ -121,6 +124,9 @@ def _result(job: Job, events: Iterable[_Event]) -> CurrentResult | None:
             wrong_mark = event
         elif event.reason_code == Reason.MARKED_DONE:
             wrong_mark = wrong_mark if event.follows_run else None
+            fallback = unconfirmed or fallback
+        elif event.needs_mark or (event.has_other_inputs and job.spec.covers):
+            unconfirmed = event
         elif event.has_other_inputs or is_step_of_scheduled_job:
             fallback = event
         else:

@@ -28,12 +28,14 @@ def values_of(current):
     return tuple(value["value"] for value in current.values())
 
 
-async def test_a_period_has_the_value_of_its_latest_success(pipeline):
+async def test_a_period_has_the_value_of_its_result(pipeline):
     job, metric = await load_twice(pipeline, covers="previous-day")
     current = current_values(job, Series("rows", metric["latest"]), "UTC")
-    assert [f"{day:%F}" for day in current] == ["2027-03-10", "2027-03-11", "2027-03-12"]
-    assert (values_of(current), metric["count"], metric["p50"]) == ((7, 7, 0), 3, 7)
+    assert [f"{day:%F}" for day in current] == ["2027-03-10", "2027-03-11"]
+    assert (values_of(current), metric["count"], metric["p50"]) == ((7, 7), 2, 7)
     await pipeline.call(f"jobs/{job['id']}/trigger", {})
+    pipeline.metrics = {"rows": 1}
+    await pipeline.call(f"jobs/{job['id']}/trigger", {"inputs": {"day": "a trial"}})
     assert pipeline.api_node.history.wait_for(pipeline.view.applied_index, 10)
     (metric,) = (await pipeline.call(f"jobs/{job['id']}/metrics"))["metrics"]
     assert (metric["count"], metric["min"]) == (3, 7)

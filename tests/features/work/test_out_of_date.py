@@ -219,6 +219,22 @@ async def test_a_run_by_hand_with_other_inputs_replaces_nothing(pipeline):
     assert (pipeline.done[-1], await pipeline.outstanding()) == ("extract/paris", [])
 
 
+async def test_a_trial_run_is_the_result_of_a_failed_day_only_after_a_mark(pipeline):
+    await add_reader(pipeline)
+    pipeline.failing = {"extract/10"}
+    pipeline.run_until("11 09:00")
+    await pipeline.call("jobs/default/extract/trigger", {"inputs": {"day": "sample"}})
+
+    def has_result():
+        history = pipeline.api_node.history
+        assert history.wait_for(pipeline.view.applied_index, 10)
+        return current_results(history, pipeline.view.job("default/extract"))[0].succeeded
+
+    assert not has_result()
+    await mark(pipeline, "extract", mark_done=True)
+    assert has_result()
+
+
 async def test_accepting_a_job_keeps_what_was_built_on_its_earlier_result_out_of_date(pipeline):
     await pipeline.add_followers()
     pipeline.run_until("11 09:00")
