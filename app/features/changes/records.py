@@ -36,7 +36,7 @@ STEP_RUNS_MAX: Final = 2_000
 
 @dataclass(slots=True)
 class StepRecord:
-    """What a step or a plain job recorded. A fan-out has the mean of its runs' metrics."""
+    """The record of a step or a plain job. A fan-out has the mean of its runs' metrics."""
 
     runs: list[Execution] = field(default_factory=list)
     files: list[StoredFile] = field(default_factory=list)
