@@ -255,7 +255,9 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
 def _pinned_versions(folder: Path, names: Collection[str]) -> tuple[str, ...]:
     """Return the versions that another tool has locked for a project, each as `NAME==VERSION`."""
     locks = [folder / name for name in ("poetry.lock", "pdm.lock") if name in names]
-    locks += [parent / "uv.lock" for parent in folder.resolve().parents if _is_workspace(parent)]
+    locks += [
+        parent / "uv.lock" for parent in folder.resolve().parents if _is_member(folder, parent)
+    ]
     if locks:
         lock = parse_toml(read_text(locks[0].parent, locks[0].name), locks[0].name)
         packages = [package for package in lock.get("package", ()) if "version" in package]
@@ -269,9 +271,13 @@ def _pinned_versions(folder: Path, names: Collection[str]) -> tuple[str, ...]:
     return tuple(sorted({f"{name}=={version}" for name, version in pins if counts[name] == 1}))
 
 
-def _is_workspace(folder: Path) -> bool:
-    has_files = all((folder / name).is_file() for name in ("uv.lock", "pyproject.toml"))
-    return has_files and "[tool.uv.workspace]" in read_text(folder, "pyproject.toml")
+def _is_member(folder: Path, workspace: Path) -> bool:
+    """Return whether a folder above a project has a `uv.lock` that covers the project."""
+    if not (workspace / "uv.lock").is_file():
+        return False
+    path = folder.resolve().relative_to(workspace).as_posix()
+    packages = parse_toml(read_text(workspace, "uv.lock"), "uv.lock").get("package", ())
+    return any(path in package.get("source", {}).values() for package in packages)
 
 
 def _member_folders(folder: Path, declaration: Declaration) -> list[str]:

@@ -8,15 +8,15 @@ from typing import Final
 from app.features.files.references import (
     code_of_runs,
     current_code,
+    files_of_latest_result,
     files_since,
-    latest_success_starts,
     require_history,
     runs_with,
 )
 from app.features.logs.recorded_runs import held_runs_among
 from app.node.context import NodeContext
 from engine.core.clock import MINUTE_US
-from engine.core.ids import JobId
+from engine.core.ids import Instant, JobId
 from engine.files.store import Area, ContentId, Entry
 from engine.logs.store import LogId
 from engine.model.workflows.workflow import jobs_run_by
@@ -55,8 +55,11 @@ def _files_still_to_be_read(node: NodeContext) -> set[ContentId]:
     """Return the files that open runs may read, and each upstream job's latest results."""
     view = node.view
     readers = [job for job in view.jobs() if job.spec.reads_upstream_files]
-    upstream = {key for job in readers for key in _with_step_jobs(view, job.spec.depends_on)}
-    since = latest_success_starts(node.history, upstream)
+    upstream = filter(
+        None, map(view.job, {name for job in readers for name in job.spec.depends_on})
+    )
+    latest = {content for job in upstream for content in files_of_latest_result(node.history, job)}
+    since: dict[JobId, Instant] = {}
     for run in view.open_executions():
         job = view.sent_by(run)
         if job and job.spec.reads_upstream_files:
@@ -64,7 +67,7 @@ def _files_still_to_be_read(node: NodeContext) -> set[ContentId]:
             own_steps = [job.id] if job.spec.is_workflow else []
             for key in _with_step_jobs(view, [*job.spec.depends_on, *own_steps]):
                 since[key] = min(start_us, since.get(key, start_us))
-    return files_since(node.history, since)
+    return latest | files_since(node.history, since)
 
 
 def _with_step_jobs(view: View, refs: Iterable[str]) -> set[JobId]:

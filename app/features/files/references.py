@@ -7,15 +7,19 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from app.node.context import NodeContext
+from engine.core.clock import FOREVER_US
 from engine.core.errors import NotReady
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.files.store import Area, ContentId
+from engine.history.queries.results import results_of
+from engine.history.queries.run_files import files_of
+from engine.history.queries.work import read_work
 from engine.history.readable import Readable, fetch_all
-from engine.history.storage.sqlfiles import expand
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
 HISTORY_WAIT_S: Final = 30.0
+RECENT_WORK: Final = 100
 _CODE_OF_VERSIONS: Final = """
 SELECT DISTINCT job_id, version, namespace, config ->> '$.code.digest' AS digest
 FROM job_versions WHERE contains(config, '"digest"') AND digest IS NOT NULL
@@ -27,12 +31,6 @@ SEMI JOIN executions AS e ON e.job_id = v.job_id AND e.job_version = v.version
 _RUNS_WITH_FILES: Final = """
 SELECT DISTINCT namespace, digest, execution_id FROM run_files
 WHERE digest IN (SELECT unnest(string_split($digests, ',')))
-"""
-_LATEST_SUCCESS_STARTS: Final = """
-SELECT job_id, epoch_us(arg_max(started_at, (scheduled_time, started_at))) FROM {all_runs}
-WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND is_success AND started_at IS NOT NULL
-    AND reason_code IS DISTINCT FROM 'marked_done'
-GROUP BY job_id
 """
 _FILES_SINCE: Final = """
 SELECT DISTINCT namespace, digest FROM run_files
@@ -94,10 +92,14 @@ def runs_with(
     return dict(runs)
 
 
-def latest_success_starts(history: Readable, jobs: Collection[JobId]) -> dict[JobId, Instant]:
-    """Return when the successful run for the latest fire time of each of some jobs started."""
-    query = expand(_LATEST_SUCCESS_STARTS)
-    return dict(fetch_all(history, query, {"jobs": [*jobs]})) if jobs else {}
+def files_of_latest_result(history: Readable, job: Job) -> set[ContentId]:
+    """Return the files of the latest of a job's recent periods that has a result."""
+    everything = {job.id: (0, FOREVER_US)}
+    works = read_work(history, everything, whole=everything, with_steps=True, most=RECENT_WORK)
+    results = results_of(history, job, works)
+    runs = [results[work.key].run for work in works if work.key in results]
+    files = files_of(history, {"": runs[-1]}) if runs else []
+    return {ContentId(Area.FILES, each.namespace, each.file.digest) for each in files}
 
 
 def files_since(history: Readable, since: Mapping[JobId, Instant]) -> set[ContentId]:

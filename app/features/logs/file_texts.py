@@ -63,4 +63,6 @@ def _parquet_texts(path: Path) -> Iterator[str]:
     with pq.ParquetFile(path, buffer_size=CHUNK_BYTES) as file:
         for batch in file.iter_batches(BATCH_ROWS, use_threads=False):
             for column in batch.columns:
-                yield "\n".join(map(str, column.to_pylist()))
+                # Python cannot hold some dates, such as infinity. They are no text anyway.
+                with suppress(OverflowError, ValueError):
+                    yield "\n".join(map(str, column.to_pylist()))

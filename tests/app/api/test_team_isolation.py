@@ -19,6 +19,7 @@ from engine.core import limits
 from engine.core.limits.limit import Limit, Scope
 from engine.core.memory_budget import BUDGET
 from engine.core.supervisor import spawn
+from engine.guard.delegation import is_job_takeover
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import AlertKind
 from engine.model.ownership import Ownership
@@ -492,7 +493,11 @@ async def test_waiting_for_another_team_gives_an_editor_none_of_its_results(team
     reading = {"webhook": {"url": CHANNEL + '?n=${{ run.upstream["a/backup"].outputs.n }}'}}
     refused = await teams.call("b", "jobs/b/report", reading, "PATCH")
     assert "execution:read in the namespace a" in refused.text
+    before = teams.view.job("b/report").spec
     await teams.ok("root", "jobs/b/report", reading, "PATCH")
+    after = teams.view.job("b/report").spec
+    assert is_job_takeover(after, before)
+    assert not is_job_takeover(after, before, counts_upstream=False), "as earlier releases decided"
     await teams.ok("b", "jobs/b/report", {"description": "Sends the total."}, "PATCH")
 
 

@@ -161,10 +161,11 @@ def test_a_new_package_leaves_the_others_at_their_versions(tmp_path, index):
     "lock",
     [
         {"job/poetry.lock": OTHER_LOCK, "job/requirements.txt": "tiny==2.0"},
-        {"pyproject.toml": "[tool.uv.workspace]", "uv.lock": OTHER_LOCK},
+        {"uv.lock": OTHER_LOCK.replace("}]", '}, {name = "sales", source = {virtual = "job"}}]')},
+        {"uv.lock": OTHER_LOCK.replace("1.0", "2.0"), "job/requirements.txt": "tiny==1.0"},
         {"job/requirements.txt": "tiny==1.0 \\\n    --hash=sha256:0\npytest==8"},
     ],
-    ids=["poetry", "workspace", "pip-tools"],
+    ids=["poetry", "workspace", "unrelated workspace", "pip-tools"],
 )
 def test_another_tools_lock_decides_the_versions(tmp_path, index, lock):
     index.publish("tiny", "2.0")

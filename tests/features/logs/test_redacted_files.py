@@ -1,5 +1,6 @@
 """A redaction finds its text in a stored file, also where compression hides it."""
 
+import duckdb
 import pandas as pd
 import pytest
 
@@ -32,3 +33,11 @@ def test_a_file_that_only_begins_like_a_format_is_searched_as_text(tmp_path, sta
     assert not contains(path, REPLACER)
     path.write_bytes(start + f" {TOKEN}".encode())
     assert contains(path, REPLACER)
+
+
+def test_a_date_that_python_cannot_hold_does_not_end_the_search(tmp_path):
+    path = tmp_path / "a.parquet"
+    rows = f"SELECT 'infinity'::TIMESTAMP AS valid_to, repeat('{TOKEN}', 9) AS note"
+    duckdb.connect().execute(f"COPY ({rows}) TO '{path}' (COMPRESSION gzip)").close()
+    assert contains(path, REPLACER)
+    assert not contains(path, replacer_of("another text", ""))

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import json
+from types import SimpleNamespace
 from typing import Any
 
 import httpx
 import pytest
 import yaml
 
+from app.features.templates.redaction import _reject_secrets_in_commands, parse_template_job
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import Defaults
 from tests.kit.api_node import ApiNode
 from tests.kit.features.templates import HOOK, NEWER, custom_template, data, publish
 
@@ -236,6 +240,14 @@ async def test_a_secret_variable_reaches_a_command_only_as_a_reference(
     assert "plain text" in (await refused(literal, 400))["job.command"]
     assert "s3cret-token" not in literal.text
     await data(await client.post(path, json={"values": values | {"token": "${secret:license}"}}))
+
+
+def test_a_job_that_already_has_a_secret_in_its_command_can_be_upgraded():
+    document = {"name": "a", "schedule": "@daily", "command": "./digest s3cret-token"}
+    stored = SimpleNamespace(spec=parse_template_job(document, (), Defaults())[0])
+    _reject_secrets_in_commands(stored.spec, ["s3cret-token"], stored)
+    with pytest.raises(InvalidDocument, match="plain text"):
+        _reject_secrets_in_commands(stored.spec, ["s3cret-token"], None)
 
 
 async def test_a_new_required_variable_is_requested(client: httpx.AsyncClient) -> None:
