@@ -75,7 +75,9 @@ class LegalHolds:
             NotReady: the holds cannot be evaluated, so nothing may be deleted.
         """
         with _evaluation():
-            return self._scope_of(self._confirmed_holds())
+            # These only outlive retention. A redaction or a full disk does not count them as held.
+            being_read = LegalHoldScope(open_runs=frozenset(self._results_being_read()))
+            return self._scope_of(self._confirmed_holds()) | being_read
 
     def local_scope(self) -> LegalHoldScope:
         """Return what the holds that this node has applied protect, without asking the leader."""
@@ -84,9 +86,7 @@ class LegalHolds:
 
     def _scope_of(self, holds: Sequence[Resource]) -> LegalHoldScope:
         resolver = self._resolver()
-        held = LegalHoldScope(
-            open_runs=frozenset({*resolver.open_runs, *self._results_being_read()})
-        )
+        held = LegalHoldScope(open_runs=frozenset(resolver.open_runs))
         for hold in holds:
             held |= resolver.resolve(hold.body).held
         return held

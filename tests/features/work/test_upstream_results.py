@@ -1,6 +1,10 @@
 """A dependent never succeeds without files that its upstream job has stored."""
 
+import asyncio
+
 from app.features.files.upstream import upstream_files
+from app.features.logs.recorded_runs import held_runs_among
+from engine.logs.store import LogId
 
 READER = {"command": 'ls "$CHRONOS_UPSTREAM"', "dependencies": ["prices"], "enabled": True}
 
@@ -33,4 +37,20 @@ async def test_a_success_that_the_history_has_lost_fails_its_dependent(pipeline)
 async def test_retention_keeps_the_latest_run_whose_files_are_read(pipeline):
     await start_reader_after_its_upstream(pipeline)
     (latest,) = (await pipeline.call("work?job=prices"))["work"]
-    assert latest["execution_id"] in pipeline.api_node.history.held_locally().open_runs
+    run, node = latest["execution_id"], pipeline.api_node
+    assert run in (await asyncio.to_thread(node.history.held)).open_runs
+    assert not held_runs_among(node.context, [LogId(run, 1)]), "a redaction may delete its files"
+
+
+async def test_a_run_by_hand_does_not_replace_its_result_after_a_wrong_upstream_day(pipeline):
+    daily = {"schedule": "0 2 * * *", "covers": "previous-day", "command": "true"}
+    await pipeline.call("jobs", daily | {"name": "prices"})
+    await pipeline.call("jobs", READER | {"name": "report"})
+    pipeline.run_until("11 09:00")
+    await pipeline.repair("prices", since="2027-03-10", mark_wrong=True, note="no rows")
+    pipeline.responds = False
+    await pipeline.call("jobs/default/report/trigger", {})
+    node, (run,) = pipeline.api_node, pipeline.view.open_executions()
+    assert node.history.wait_for(pipeline.view.applied_index, 10)
+    (file,) = upstream_files(pipeline.view, node.history, run, node.clock.now_us())
+    assert (file.problem, file.is_absent) == ("its period is marked as wrong", False)
