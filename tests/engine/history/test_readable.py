@@ -22,11 +22,19 @@ QUERIES = {
     if file.name.endswith(".sql")
 }
 NOT_QUERIES = {
-    *("take_back_skips", "no_executions", "no_injections", "no_run_metrics", "steps", "anomalies"),
+    *(
+        "take_back_skips",
+        "no_executions",
+        "no_injections",
+        "no_run_metrics",
+        "no_workflow_steps",
+        "steps",
+        "anomalies",
+    ),
     *("measure_changes", "run_results"),
     *("work", "released_repeats"),
 }
-"""An update by the history's writer, seven views of the exported files, and two fragments."""
+"""An update by the history's writer, eight views of the exported files, and two fragments."""
 TEMPORARY_TABLES = ("profile_clocks",)
 PREFIXES = {
     "calendar_counts": "WITH parts AS (FROM load_quarters)",

@@ -163,6 +163,7 @@ def test_search_finds_templates_by_common_terms(words: str, ref: str | None) -> 
 def test_the_examples_in_the_manual_are_valid() -> None:
     page = (FOLDER.parents[1] / "docs" / "scheduling" / "templates.md").read_text("utf-8")
     job, template = (read_yaml(block.split("```")[0])[0] for block in page.split("```yaml\n")[1:])
+    assert job.pop("kind") == "job"
     assert fill_template(by_name(built_in()), job, None, Defaults())[0]["schedule"]
     assert template.pop("kind") == "template"
     assert parse_template(template).ref == "monitoring/shop-is-up"
