@@ -52,7 +52,7 @@ PREVIOUS: Final = "previous"
 """Folder with the data that a node had before it joined a cluster again."""
 FROM_ARCHIVE: Final = "raft/from-archive"
 """File that exists while a node's data is nothing but the contents of a backup archive."""
-RUN_RESULTS: Final = (RUN_LOGS, "run-files", "work")
+RUN_RESULTS: Final = (RUN_LOGS, "run-files", "run-work")
 """The folders of runs' logs, files and working directories. They are large, and in no backup."""
 NOT_REPLACED: Final = (
     LOCK,
@@ -85,8 +85,7 @@ NODE_FILE_PATTERNS: Final = (
     "depots.json",
     "moving",
     "search",
-    RUN_LOGS,
-    "run-files",
+    *RUN_RESULTS,
     PREVIOUS,
     generated.FOLDER,
     AUDIT_ALARM,

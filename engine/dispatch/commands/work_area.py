@@ -12,6 +12,8 @@ from typing import Final
 
 from engine.dispatch.commands.launch import Account
 
+WORK_FOLDER: Final = "run-work"
+"""Holds the work area in the data directory."""
 SHARED_FOLDER: Final = Path("/var/cache/chronos")
 """Holds the work areas for other users than Chronos's own, who cannot enter its data directory."""
 _TRAVERSABLE: Final = 0o711
@@ -22,7 +24,7 @@ class WorkArea:
 
     def __init__(self, data_dir: Path, shared_folder: Path = SHARED_FOLDER):
         data_dir = data_dir.absolute()
-        self._own = data_dir / "work"
+        self._own = data_dir / WORK_FOLDER
         self._shared = shared_folder / hashlib.sha256(bytes(data_dir)).hexdigest()[:16]
         self.roots = self._own, self._shared
 

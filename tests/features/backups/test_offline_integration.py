@@ -205,14 +205,15 @@ def test_an_interrupted_restore_is_refused_until_it_is_repeated(data, tmp_path, 
 
 def test_a_backup_has_the_code_and_a_restore_keeps_the_files_of_runs(tmp_path: Path) -> None:
     data_dir, archive = tmp_path / "data", tmp_path / "node.tar.gz"
-    for name in ("raft/journal", "code/stored/a", "run-files/stored/b", "work/environments/c"):
+    own_files = ("raft/journal", "code/stored/a", "run-files/stored/b", "run-work/environments/c")
+    for name in (*own_files, "work/a-users-notes"):
         (data_dir / name).parent.mkdir(parents=True)
         (data_dir / name).write_text(name)
-    (data_dir / "work/environments/python").symlink_to(sys.executable)
+    (data_dir / "run-work/environments/python").symlink_to(sys.executable)
     (tmp_path / "elsewhere").write_text("linked")
     (data_dir / "retention.json").symlink_to(tmp_path / "elsewhere")
 
-    assert back_up(data_dir, archive, "0") == 3
+    assert back_up(data_dir, archive, "0") == 4
     restore(archive, data_dir, replace=True)
     assert (data_dir / "retention.json").read_text() == "linked"
     assert all((data_dir / name).exists() for name in ("code/stored/a", "run-files/stored/b"))

@@ -59,7 +59,7 @@ def test_a_job_runs_its_code_and_a_rollback_restores_it(project):
 
     project.ctl("rollback", "job", "versions", 1)
     assert project.succeed("versions")["response"] == "one"
-    wait_for(lambda: not [*(project.node.data_dir / "work" / "runs").iterdir()])
+    wait_for(lambda: not [*(project.node.data_dir / "run-work" / "runs").iterdir()])
 
 
 def test_a_job_that_moves_to_another_namespace_takes_its_code_along(project):
@@ -82,7 +82,7 @@ def test_packages_are_locked_at_apply_and_installed_once(project, index):
     assert project.succeed("locked")["response"] == "1.0 again\n"
     assert len(index.downloads) == 1
 
-    [cache] = project.node.data_dir.glob("work/environments/default.*.host/cache-*")
+    [cache] = project.node.data_dir.glob("run-work/environments/default.*.host/cache-*")
     old_cache = cache.rename(cache.with_name("cache-1"))
     project.write({"requirements.txt": "tiny>=2"})
     project.apply()
