@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import Any, Final
 
-from engine.guard.need import READ_UPSTREAM, Need, StateLookup, target_needs
+from engine.guard.need import Need, StateLookup, target_needs
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.job_references import job_started_by
 from engine.model.kinds import KINDS, Kind
@@ -63,7 +63,7 @@ def is_job_takeover(
     if before is not None and _ACTIONS(before) == _ACTIONS(spec):
         return False
     needs = _cross_namespace_needs(spec, target_needs(spec, before))
-    crosses_namespaces = any(counts_upstream or need.action != READ_UPSTREAM for need in needs)
+    crosses_namespaces = any(counts_upstream or not need.is_for_upstream for need in needs)
     return crosses_namespaces or any(_jobs_given_inputs(spec))
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final, NamedTuple, Protocol
+from typing import NamedTuple, Protocol
 
 from engine.guard.command_edits import changed_command_field, rule_with_changed_tag, runs_commands
 from engine.model.calendar import Calendar
@@ -21,8 +21,6 @@ from engine.model.runs.repair import Repair
 from engine.model.saved_query import SavedQuery
 from engine.model.workflows.workflow import jobs_run_by
 
-READ_UPSTREAM: Final = "change a job that receives the results of another namespace's job"
-
 
 class Need(NamedTuple):
     """A required permission in a namespace, or in all namespaces if none is named.
@@ -34,7 +32,7 @@ class Need(NamedTuple):
 
     `is_new` marks a check on what the caller is writing right now. It fails only for callers who
     have the permission in general, but not for their own changes. `action` says in a refusal what
-    the permission is needed for.
+    the permission is needed for. `is_for_upstream` marks a new use of a dependency's results.
     """
 
     permission: str
@@ -46,6 +44,7 @@ class Need(NamedTuple):
     is_new: bool = False
     delegated_to: str = ""
     action: str = "do this"
+    is_for_upstream: bool = False
 
 
 class StateLookup(Protocol):
@@ -163,7 +162,8 @@ def target_needs(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]
     if before is not None and _uses_upstream_results_anew(spec, before):
         for namespace in sorted({name.partition("/")[0] for name in spec.depends_on}):
             if namespace != spec.namespace:
-                yield Need("execution:read", namespace, action=READ_UPSTREAM)
+                action = "change a job that receives the results of another namespace's job"
+                yield Need("execution:read", namespace, action=action, is_for_upstream=True)
 
 
 def _uses_upstream_results_anew(spec: JobSpec, before: JobSpec) -> bool:
