@@ -16,6 +16,7 @@ BATCH_ROWS: Final = 1_000
 _PARQUET: Final = b"PAR1"
 _ZIP: Final = b"PK\x03\x04"  # also spreadsheets and other office documents
 _COMPRESSIONS: Final = {b"\x1f\x8b": "gzip", b"BZh": "bz2", b"\x28\xb5\x2f\xfd": "zstd"}
+_UNREADABLE: Final = (OSError, EOFError, RuntimeError, zipfile.BadZipFile, zlib.error)
 
 
 def texts_of_file(path: Path) -> Iterator[str]:
@@ -26,16 +27,8 @@ def texts_of_file(path: Path) -> Iterator[str]:
         start = file.read(len(_PARQUET))
         file.seek(0)
         yield from _chunks(file)
-    # A file that is damaged or encrypted, or that only begins like a format, has no further text.
-    unreadable = (
-        pa.ArrowException,
-        OSError,
-        zipfile.BadZipFile,
-        zlib.error,
-        RuntimeError,
-        EOFError,
-    )
-    with suppress(*unreadable):
+    # A file that is damaged, or that only begins like a format, has no further text.
+    with suppress(pa.ArrowException, *_UNREADABLE):
         if start == _PARQUET:
             yield from _parquet_texts(path)
         elif start == _ZIP:
@@ -54,7 +47,8 @@ def _chunks(file: IO[bytes]) -> Iterator[str]:
 def _archive_texts(path: Path) -> Iterator[str]:
     with zipfile.ZipFile(path) as archive:
         for member in archive.infolist():
-            yield from _chunks(archive.open(member))
+            with suppress(*_UNREADABLE):  # a damaged or encrypted member must not hide the others
+                yield from _chunks(archive.open(member))
 
 
 def _parquet_texts(path: Path) -> Iterator[str]:
@@ -63,6 +57,10 @@ def _parquet_texts(path: Path) -> Iterator[str]:
     with pq.ParquetFile(path, buffer_size=CHUNK_BYTES) as file:
         for batch in file.iter_batches(BATCH_ROWS, use_threads=False):
             for column in batch.columns:
-                # Python cannot hold some dates, such as infinity. They are no text anyway.
-                with suppress(OverflowError, ValueError):
+                try:
                     yield "\n".join(map(str, column.to_pylist()))
+                except (OverflowError, ValueError):
+                    # Python cannot hold some values, such as an infinite date or invalid UTF-8.
+                    # The texts beside them are in the column's decompressed buffers.
+                    for buffer in filter(None, column.buffers()):
+                        yield buffer.to_pybytes().decode(errors="replace")

@@ -1,5 +1,7 @@
 """A redaction finds its text in a stored file, also where compression hides it."""
 
+import zipfile
+
 import duckdb
 import pandas as pd
 import pytest
@@ -41,3 +43,20 @@ def test_a_date_that_python_cannot_hold_does_not_end_the_search(tmp_path):
     duckdb.connect().execute(f"COPY ({rows}) TO '{path}' (COMPRESSION gzip)").close()
     assert contains(path, REPLACER)
     assert not contains(path, replacer_of("another text", ""))
+
+
+def test_a_text_beside_such_a_date_in_one_column_is_found(tmp_path):
+    path = tmp_path / "a.parquet"
+    notes = f"unnest(['a', 'm' || repeat('{TOKEN}', 9), 'z'])"  # the footer has the first and last
+    rows = f"SELECT {{'valid_to': 'infinity'::TIMESTAMP, 'note': note}} FROM {notes} AS t(note)"
+    duckdb.connect().execute(f"COPY ({rows}) TO '{path}' (COMPRESSION gzip)").close()
+    assert contains(path, REPLACER)
+
+
+def test_a_damaged_member_of_an_archive_does_not_hide_the_others(tmp_path):
+    path = tmp_path / "a.zip"
+    with zipfile.ZipFile(path, "w") as archive:
+        archive.writestr("first", "intact")
+        archive.writestr("second", TOKEN * 9, zipfile.ZIP_DEFLATED)
+    path.write_bytes(path.read_bytes().replace(b"intact", b"broken"))
+    assert contains(path, REPLACER)
