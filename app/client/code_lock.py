@@ -23,7 +23,7 @@ from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
 from app.client.code_files import decode_loosely
 from engine.core.errors import InvalidDocument, Problem
-from engine.files.code_archive import LOCK
+from engine.files.code_archive import IMPORT_PATH, LOCK
 from engine.files.names import name_problem
 from engine.files.uv import find_uv
 from engine.model.jobs.code import notebook_of
@@ -284,10 +284,21 @@ def _member_folders(folder: Path, declaration: Declaration) -> list[str]:
     """Return the folders from which the members of a uv workspace are imported."""
     if declaration.source != "uv.lock":
         return []
-    packages = parse_toml(read_text(folder, "uv.lock"), "uv.lock").get("package", ())
-    members = (str(package.get("source", {}).get("editable", ".")) for package in packages)
-    inside = sorted(member for member in members if member != "." and not name_problem(member))
-    return [path for member in inside for path in (member, f"{member}/src")]
+    lock = parse_toml(read_text(folder, "uv.lock"), "uv.lock")
+    names = {*lock.get("manifest", {}).get("members", ())} - {"chronos-client"}
+    members = {
+        str(package.get("source", {}).get("editable", "."))
+        for package in lock.get("package", ())
+        if package.get("name") in names
+    }
+    paths: list[str] = []
+    for member in sorted(members - {"."}):
+        if name_problem(member) or not IMPORT_PATH.fullmatch(member):
+            reason = f"a run cannot import the workspace member in {member}"
+            hint = "move it into the job's code, to a path of letters, digits and `_.-/`"
+            raise InvalidDocument([Problem("code", reason, hint)])
+        paths += member, f"{member}/src"
+    return paths
 
 
 def _inline_metadata(folder: Path, scripts: Iterable[str]) -> Iterator[dict[str, Any]]:

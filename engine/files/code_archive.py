@@ -22,6 +22,8 @@ from engine.files.store import CHUNK_BYTES
 
 LOCK: Final = ".chronos/pylock.toml"
 """The member with the job's locked packages, in the format of PEP 751. It comes first."""
+IMPORT_PATH: Final = re.compile(r"[\w./-]+")
+"""The folders that a lock may add to `PYTHONPATH`. A shell needs no quotes for them."""
 ARCHIVE_BYTES_MAX: Final = 2 * limits.CODE_SIZE.maximum
 """Leaves room for the headers of the most files with the longest names."""
 
@@ -142,5 +144,5 @@ def import_folders(code: str, lock: bytes) -> list[str]:
     ['/code', '/code/src', '/code/lib']
     """
     paths = tomllib.loads(lock.decode()).get("tool", {}).get("chronos", {}).get("paths", ())
-    plain = [path for path in map(str, paths) if re.fullmatch(r"[\w./-]+", path)]
+    plain = [path for path in map(str, paths) if IMPORT_PATH.fullmatch(path)]
     return [code, *(f"{code}/{path}" for path in ("src", *plain))]

@@ -185,6 +185,18 @@ def test_the_members_of_a_workspace_are_imported_from_the_code(tmp_path, index):
     )
 
 
+@pytest.mark.parametrize("member", ["../lib", "my lib"])
+def test_a_member_that_a_run_cannot_import_is_refused(tmp_path, index, member):
+    root = PROJECT.replace("tiny", "lib") + f'[tool.uv.workspace]\nmembers = ["{member}"]\n'
+    root += "[tool.uv.sources]\nlib = {workspace = true}\n"
+    folder = tmp_path / "job"
+    write_files(folder, {"pyproject.toml": root})
+    write_files(folder / member, {"pyproject.toml": PROJECT.replace("sales", "lib")})
+    subprocess.run([find_uv(), "lock", "--quiet"], cwd=folder, check=True)
+    with pytest.raises(InvalidDocument, match="cannot import the workspace member"):
+        locked(folder)
+
+
 def test_the_users_own_lock_decides(tmp_path, index):
     write_files(tmp_path, {"pyproject.toml": PROJECT})
     subprocess.run([find_uv(), "lock", "--quiet"], cwd=tmp_path, check=True)
