@@ -16,7 +16,7 @@ from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.released import fates, losses
 from engine.state.repeats import record_repeated_parts, remember
 from engine.state.state import State
-from engine.state.timelines import extend_timeline, has_timeline, note_end
+from engine.state.timelines import extend_timeline, has_timeline, note_end, note_wrong_work
 
 REASON_MAX: Final = 200
 _SUCCESS: Final = Status.SUCCESS
@@ -149,6 +149,8 @@ def _store(state: State, event: ExecutionEnded, work: WorkRecord) -> None:
         remember(state, work)
     elif work.key in state.work.records:
         state.work.records[work.key] = work
+    if work.is_wrong:
+        note_wrong_work(state, work)
 
 
 def _count_in_ranges(state: State, repaired: WorkRecord) -> None:

@@ -117,6 +117,19 @@ def note_end(state: State, ended: WorkRecord) -> None:
     _recheck_since(state, ended)
 
 
+def note_wrong_work(state: State, work: WorkRecord) -> None:
+    """List work that was marked as wrong, if a dependent's coming period can consist of it.
+
+    A timeline lacks the fire times that were backfilled from before the job existed.
+    """
+    users = (state.jobs[key] for key in state.awaited.users.get(work.job_id, ()))
+    timeline = state.work.timeline_of(work.job_id)
+    is_needed = any(work.fire_us > _periods_start(state, user) for user in users)
+    if is_needed and all(listed.key != work.key for listed in timeline):
+        timeline = sorted([*timeline, work], key=lambda listed: listed.fire_us)
+        state.work.set_timeline(work.job_id, _pruned(state, work.job_id, timeline))
+
+
 def _recheck_since(state: State, work: WorkRecord) -> None:
     """Recheck the waiting runs that some work can concern. A fire time is only for later ones."""
     is_new_fire_time = work.cause.has_fire_time and not work.is_repeated

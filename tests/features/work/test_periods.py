@@ -318,6 +318,18 @@ async def test_a_week_in_which_its_upstream_was_created_can_run_again(pipeline):
     assert pipeline.done == ["extract/08", "extract/09", "total/08"]
 
 
+async def test_a_week_is_blocked_by_a_wrong_day_from_before_its_upstream_was_created(pipeline):
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    await pipeline.add_periods("total", covers="previous-week", dependencies=["extract"])
+    await pipeline.run_date("extract", "08")
+    selection = [{"job": "extract", "at": "2027-03-08"}]
+    await pipeline.repair(selection=selection, mark_wrong=True, note="no rows")
+    pipeline.run_until("15 09:00")
+    assert "total/08" not in pipeline.done
+    await pipeline.run_date("extract", "08", downstream=True)
+    assert pipeline.done == ["extract/08", "total/08"]
+
+
 async def test_several_time_zones_between_two_runs_lose_no_day_of_a_chain(pipeline):
     await pipeline.add_followers()
     await pipeline.edit("extract", schedule="5 18 * * *")
