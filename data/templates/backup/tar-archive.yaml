@@ -92,10 +92,11 @@ job:
 
         verify_copy() {
           local differences status=0
-          differences=$(tar --compare --gzip --file=- <"$copy" 2>&1) || status=$?
+          differences=$(tar --compare --gzip --quoting-style=literal --file=- <"$copy" 2>&1) || status=$?
           # A file that is deleted while it is compared also causes an error.
           if ((status > 1)); then tar --list --gzip --file=- <"$copy" >/dev/null; fi
           if ((status > 0)); then judge_differences "$differences"; fi
+          require_changed "$(sed -nE 's/^\.\/(.*): (Contents differ|Size differs)$/\1/p' <<<"$differences")"
         }
 
         restore_command() { echo "(rmdir restored 2>/dev/null; mkdir restored) && $(quoted tar -xpzf "$copy" -C restored)"; }

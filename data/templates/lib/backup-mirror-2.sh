@@ -48,23 +48,10 @@ make_copy() {
 }
 
 verify_copy() {
-  local lines path
+  local lines
   lines=$(differences)
   judge_differences "$lines"
-  # Another file that is being written does not explain why this one differs.
-  while IFS= read -r path; do
-    if [ -f "./$path" ] && ! has_changed "./$path"; then fail "The copy differs from its source: $path"; fi
-  done <<<"$(head -n 100 <<<"$lines")"
-}
-
-# has_changed PATH: a file that was moved with its directory shows that only in the directory.
-has_changed() {
-  local path=$1
-  while [[ $path == */* ]]; do
-    [ -z "$(find "$path" -prune -cmin -$((SECONDS / 60 + 1)) 2>&1)" ] || return 0
-    path=${path%/*}
-  done
-  return 1
+  require_changed "$lines"
 }
 
 compare_with_mirror() {

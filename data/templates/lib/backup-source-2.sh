@@ -164,3 +164,21 @@ judge_differences() {
   fi
   log_count "Changes during the backup" "$1"
 }
+
+# require_changed PATHS: another file that is being written does not explain why these differ.
+require_changed() {
+  local path
+  while IFS= read -r path; do
+    if [ -f "./$path" ] && ! has_changed "./$path"; then fail "The copy differs from its source: $path"; fi
+  done <<<"$(head -n 100 <<<"$1")"
+}
+
+# has_changed PATH: a file that was moved with its directory shows that only in the directory.
+has_changed() {
+  local path=$1
+  while [[ $path == */* ]]; do
+    [ -z "$(find "$path" -prune -cmin -$((SECONDS / 60 + 1)) 2>&1)" ] || return 0
+    path=${path%/*}
+  done
+  return 1
+}

@@ -41,6 +41,7 @@ from tests.kit.servers.sshd import sshd
 
 pytestmark = pytest.mark.external
 
+GZIP = shutil.which("gzip")
 DIRECTORIES = (Tar, Rsync, Rclone, Restic, NewRestic)
 
 
@@ -231,6 +232,15 @@ def test_a_source_that_is_being_written(job, subject):
         run = job.run()
     assert (run.is_verified, run.warnings) == (True, "")
     assert before.items() <= job.restore(run).items() <= subject.items().items()
+
+
+@only(Tar)
+def test_a_changed_file_does_not_excuse_the_damaged_copy_of_another(job, subject):
+    gzip = subject.root / "gzip"
+    gzip.write_text(f'#!/bin/sh\n[ $# = 0 ] || exec {GZIP} "$@"\nsed s/GNU/XXX/ | {GZIP}\n')
+    gzip.chmod(0o755)
+    job.change(source=f"{subject.values['source']},/usr/share/common-licenses")
+    job.fails("The copy differs from its source: usr/share/common-licenses/")
 
 
 @every_template
