@@ -6,7 +6,7 @@ shows something below its heading and filters ("first content"; on a list, its r
 script finishes ("whole").
 The result is the median of three visits, and the first visit is reported too.
 
-    python -m tests.bench.console [--large] [CHECKOUT ...]
+    python -m tests.bench.console [--large] [--rounds N] [CHECKOUT ...]
 
 measures the first visit, each menu entry and the bytes, on the demo or with `--large` on that
 installation. Other checkouts, such as one of an earlier release, are measured at the same URLs.
@@ -19,7 +19,8 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from itertools import product
 from pathlib import Path
 from statistics import median
 from typing import Any, Final
@@ -30,6 +31,8 @@ import psutil
 from playwright.sync_api import Page, sync_playwright
 
 from app.feature import features
+from tests.bench.compare.report import table
+from tests.bench.compare.workloads import Round
 from tests.bench.scale import ROWS, load_history
 from tests.bench.sink import Sink
 from tests.bench.table import Row
@@ -85,14 +88,14 @@ _TIME_TO_COMPLETE: Final = """url => new Promise(done => {
     if (!hasTimedOut && (!completed || performance.now() - completed < 500)) return
     clearInterval(timer)
     watch.disconnect()
-    done(hasTimedOut ? Infinity : completed - begun)
+    done(hasTimedOut ? 60000 : completed - begun)
   }, 10)
   if (!url) return
   history.pushState({}, "", url)
   dispatchEvent(new PopStateEvent("popstate"))
 })"""
 """Goes to a URL, or waits for the page being loaded. Returns the milliseconds until it is complete,
-which it must remain for half a second, or infinity after a minute."""
+which it must remain for half a second, or at most a minute."""
 DEMO_TIMEOUT_S: Final = 600
 QUIET_S: Final = 5
 READING_MS: Final = 5_000
@@ -204,7 +207,7 @@ def has_examined(node: Node) -> bool:
     return is_quiet and bool(node.request("GET", "/api/v1/findings")["findings"])
 
 
-def time_menu(url: str, source: Path, entries: dict[str, str], *, is_large: bool) -> Iterator[Row]:
+def time_menu(url: str, source: Path, entries: dict[str, str], *, is_large: bool) -> Round:
     """Measure a first visit, and then each entry twice. Without entries, the menu's are added."""
     with sync_playwright() as playwright:
         browser = launch_chromium(playwright, "--js-flags=")
@@ -213,45 +216,45 @@ def time_menu(url: str, source: Path, entries: dict[str, str], *, is_large: bool
         network = page.context.new_cdp_session(page)
         network.send("Network.enable")
         network.on("Network.loadingFinished", lambda sent: sizes.append(sent["encodedDataLength"]))
-        frames: list[int] = []
-        page.on("websocket", lambda ws: ws.on("framereceived", lambda f: frames.append(len(f))))
         page.goto(url, wait_until="commit")
-        took_ms = page.evaluate(_TIME_TO_COMPLETE, "")
-        yield Row("first visit", f"{took_ms:,.0f} ms, {sum(sizes) / 1e6:.2f} MB")
+        figures = {"first visit, ms": page.evaluate(_TIME_TO_COMPLETE, "")}
+        figures["files of the first visit, MB"] = sum(sizes) / 1e6
         page.wait_for_timeout(READING_MS)
         for link in [] if entries else page.locator(".st-key-menu a").all():
             entries[link.locator("p").inner_text()] = urlsplit(link.evaluate("a => a.href")).path
+        if is_large:  # Schedules would start an analysis of minutes, which slows down the rest
+            entries.pop("Schedules", None)
         overview, *others = entries.items()
-        # With many jobs, Schedules starts an analysis of minutes, which would slow down the rest.
-        last = [entry for entry in others if is_large and entry[0] == "Schedules"]
-        order = [entry for entry in (*others, overview) if entry not in last]
-        times: dict[str, list[str]] = {name: [] for name in entries}
-        for name, path in order * 2 + last * 2:
-            if source == ROOT or path == "/" or any(source.glob(f"pages/*{path}.py")):
-                times[name].append(f"{page.evaluate(_TIME_TO_COMPLETE, url + path):,.0f} ms")
-            else:
-                times[name] = ["no such page"]
-        yield from (Row(f"{name}, first / second", " / ".join(own)) for name, own in times.items())
-        yield Row("files of all entries", f"{sum(sizes) / 1e6:.2f} MB in {len(sizes)} requests")
-        yield Row("page data of both rounds, uncompressed", f"{sum(frames) / 1e6:.2f} MB")
+        for click, (name, path) in product(("first", "second"), (*others, overview)):
+            has_page = source == ROOT or path == "/" or any(source.glob(f"pages/*{path}.py"))
+            if has_page:
+                figures[f"{name}, {click} click, ms"] = page.evaluate(_TIME_TO_COMPLETE, url + path)
+        figures["files of all entries, MB"] = sum(sizes) / 1e6
         browser.close()
+    return Round(figures)
 
 
 def main() -> None:
-    """Print the measurements of this checkout, and then those of the others."""
+    """Print a table that compares this checkout with the others. They take turns in each round."""
     parser = argparse.ArgumentParser(prog="python -m tests.bench.console")
     parser.add_argument("checkouts", nargs="*", type=Path, help="other source trees to measure")
     parser.add_argument("--large", action="store_true", help=f"{JOBS:,} jobs instead of the demo")
+    parser.add_argument("--rounds", type=int, default=5, help="default: %(default)s")
     arguments = parser.parse_args()
+    sources = [ROOT, *(checkout.resolve() for checkout in arguments.checkouts)]
+    rounds: dict[str, list[Round]] = {str(source): [] for source in sources}
     entries: dict[str, str] = {}
-    for source in (ROOT, *arguments.checkouts):
-        sys.stdout.write(f"{source}\n")
-        with (
-            tempfile.TemporaryDirectory() as folder,
-            installation(source.resolve(), Path(folder), is_large=arguments.large) as url,
-        ):
-            for row in time_menu(url, source, entries, is_large=arguments.large):
-                sys.stdout.write(f"  {row.what:<42}{row.figure}\n")
+    with ExitStack() as stack:
+        urls = {}
+        for source in sources:
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+            running = installation(source, folder, is_large=arguments.large)
+            urls[source] = stack.enter_context(running)
+        for number in range(arguments.rounds):
+            for source in reversed(sources) if number % 2 else sources:
+                result = time_menu(urls[source], source, entries, is_large=arguments.large)
+                rounds[str(source)].append(result)
+    sys.stdout.write(table(rounds) + "\n")
 
 
 if __name__ == "__main__":
