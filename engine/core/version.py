@@ -1,6 +1,6 @@
 """The Chronos release version and the highest Raft log format level that it supports."""
 
-VERSION = "0.2.0.dev0"
+VERSION = "0.2.0"
 """Ends in `.dev0` between releases. A test checks that the copies in packaging files match it."""
 
 EXTENSIONS_VERSION = "0.1.4"
