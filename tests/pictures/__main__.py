@@ -1,8 +1,8 @@
 """`python -m tests.pictures [NAME ...]`: regenerate the manual's console screenshots.
 
-Without names, all screenshots are taken. A dedicated node and console hold the demo data and a
-sample shop whose warehouse has an outage. No traffic leaves the machine. It takes several minutes,
-mostly to train models.
+Without names, all screenshots are taken. The main pages show the demo as it loads. The others show
+a sample shop whose warehouse has an outage. No traffic leaves the machine. It takes some minutes,
+and needs an idle machine, because a node analyzes its history at a low priority.
 """
 
 from __future__ import annotations
@@ -12,37 +12,35 @@ import json
 import os
 import sys
 import tempfile
-import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from io import BytesIO
 from pathlib import Path
 from typing import Final
-from urllib.parse import urlencode
 
 import httpx
 from PIL import Image
-from playwright.sync_api import FilePayload, Page, sync_playwright
+from playwright.sync_api import Browser, FilePayload, Page, sync_playwright
 
+from tests.bench.console import has_examined
 from tests.kit.cluster import ROOT, Node, free_ports, wait_for
 from tests.kit.console import THEMES, console_of, idle, launch_chromium
 from tests.kit.fixtures.browser import opened
 from tests.kit.mailbox import mailbox
 from tests.pictures.workspace import (
     CRONTAB,
-    LOAD_SCRIPT,
     LONG_S,
     PAST_RUNS,
     WAREHOUSE,
     Services,
     load_sample_data,
     services,
-    wait_for_analytics,
+    train_models,
 )
 
 IMAGES: Final = ROOT / "docs" / "images"
 SETTLED_MS: Final = 1_500
 """Time to wait for charts, which render after the page."""
-OUTAGE_S: Final = 25
 
 
 class Camera:
@@ -84,38 +82,36 @@ def save_screenshot(png: bytes, file: Path) -> None:
     image.save(file, optimize=True)
 
 
-def capture_normal_operation(camera: Camera, node: Node) -> None:
-    """Take the screenshots of the demo and the shop in normal operation."""
-    wait_for(lambda: node.request("GET", "/api/v1/overview")["failing_total"] > 1, what="failures")
+def capture_demo(camera: Camera, node: Node) -> None:
+    """Take the screenshots of the demo as it loads, on a node with the default settings."""
+    load = f"{node.url}/api/v1/demo?company=true"
+    httpx.post(load, timeout=LONG_S, trust_env=False).raise_for_status()
+    wait_for(lambda: has_examined(node), LONG_S, what="the demo's anomalies")
+    camera.take("overview", "")
     camera.take("jobs", "jobs")
+    camera.take("work", "work")
+    failures = node.request("GET", "/api/v1/jobs/demo-data/sales/executions?status=failed")
+    camera.take("cause", f"execution?id={failures['executions'][0]['id']}")
+    camera.take("anomalies", "anomalies")
+    camera.take("explore", "explore")
+    camera.take("herd", "schedules", plan_night)
+    camera.take("reports", "reports", height=1300)
+    camera.take("costs", "reports?report=costs")
+    train_models(node)
+    camera.take("forecasts", "forecasts", height=1300)
+
+
+def capture_normal_operation(camera: Camera, node: Node) -> None:
+    """Take the screenshots of the shop in normal operation."""
+    wait_for(lambda: node.request("GET", "/api/v1/overview")["failing_total"] > 1, what="failures")
     camera.take("resources", "resources?id=namespace/shop")
     camera.take("import-crontab", "import_wizard", paste_crontab)
     camera.take("import-history", "import_wizard", upload_history)
     camera.take("pauses", "pauses", height=760)
     camera.take("calendars", "calendars?calendar_name=munich")
-    camera.take(
-        "herd",
-        "schedules?schedules_view=Plan+the+night&ns=demo&schedules_off=true",
-        plan_night,
-        height=900,
-    )
-    camera.take("reports", "reports", height=1300)
-    camera.take("costs", "reports?report=costs", height=1300)
     camera.take("marketplace", "marketplace")
     stand_up = node.request("GET", "/api/v1/jobs/default/stand-up")["id"]
     camera.take("upgrade", f"template?job={stand_up}&version=newest")
-
-
-def capture_failed_command(camera: Camera, node: Node) -> None:
-    """Take a screenshot of a load that succeeded once, and then met a duplicate row."""
-    (node.data_dir.parent / "load.py").write_text(LOAD_SCRIPT)
-    command = {"run": "python3 -u - < load.py", "directory": str(node.data_dir.parent)}
-    job = {"name": "load-orders", "namespace": "shop", "schedule": "15 0 * * *", "command": command}
-    node.request("POST", "/api/v1/jobs", json=job)
-    for _ in range(2):
-        run = node.request("POST", "/api/v1/jobs/shop/load-orders/trigger")["id"]
-        wait_for(lambda run=run: node.request("GET", f"/api/v1/executions/{run}")["completed_at"])
-    camera.take("cause", f"execution?id={run}")
 
 
 def webhook(camera: Camera, node: Node) -> None:
@@ -133,19 +129,6 @@ def webhook(camera: Camera, node: Node) -> None:
     (newest, *_) = node.request("GET", "/api/v1/bins/pushes/-/captures")["captures"]
     address = f"webhooks?bin=default/pushes&capture={newest['id']}"
     camera.take("webhooks", address, check_signature, height=800)
-
-
-def capture_insights(camera: Camera, node: Node) -> None:
-    """Take the screenshots that need anomaly detection and trained models."""
-    wait_for_analytics(node)
-    camera.take("overview", "")
-    camera.take("anomalies", "anomalies?finding=" + finding(node, "index-rebuild"))
-    slow_runs = {
-        "view_jobs": "demo/report-build",
-        "selected": '{"value":[160000,360000]}',
-    }
-    camera.take("explore", f"explore?{urlencode(slow_runs)}", height=1000)
-    camera.take("forecasts", "forecasts", height=1300)
 
 
 def capture_target_outage(camera: Camera, node: Node, served: Services) -> None:
@@ -169,22 +152,8 @@ def capture_target_outage(camera: Camera, node: Node, served: Services) -> None:
     camera.take("search", "", search)
 
 
-def outage(camera: Camera, node: Node) -> None:
-    """Stop the node for a while, then take a screenshot of the Work page."""
-    node.stop()
-    time.sleep(OUTAGE_S)
-    node.start()
-    wait_for(node.healthy, what="the node is back")
-    camera.take("work", "work")
-
-
 def states(node: Node) -> set[str]:
     return {target["state"] for target in node.request("GET", "/api/v1/targets/-/usage")["targets"]}
-
-
-def finding(node: Node, job: str) -> str:
-    anomalies = node.request("GET", "/api/v1/findings")["findings"]
-    return str(next(anomaly["id"] for anomaly in anomalies if anomaly["job_name"] == job))
 
 
 def paste_crontab(page: Page) -> None:
@@ -223,28 +192,32 @@ def search(page: Page) -> None:
     page.get_by_role("option", name="restock").first.wait_for()
 
 
-def main(wanted: set[str]) -> None:
+@contextmanager
+def new_installation(browser: Browser, wanted: set[str]) -> Iterator[tuple[Camera, Node]]:
+    """Run an empty node with a console, and yield a camera for it."""
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
-    with tempfile.TemporaryDirectory() as folder, services() as served, sync_playwright() as play:
-        os.environ["CHRONOS_DISPATCHER__HTTP__PROXY"] = served.url
-        os.environ["CHRONOS_DISPATCHER__COMMANDS__MODES"] = "host"
+    with tempfile.TemporaryDirectory() as folder:
         node = Node("chronos-1", Path(folder) / "chronos-1", http, raft).start()
-        browser = launch_chromium(play)
         try:
             wait_for(node.healthy, what=f"the node is healthy: {node.data_dir}")
             with console_of(node, Path(folder)) as console, opened(browser) as page:
                 page.set_default_timeout(LONG_S * 1000)
+                yield Camera(page, console.url, wanted), node
+        finally:
+            node.stop()
+
+
+def main(wanted: set[str]) -> None:
+    with sync_playwright() as playwright, launch_chromium(playwright) as browser:
+        with new_installation(browser, wanted) as (camera, node):
+            capture_demo(camera, node)
+        with services() as served:
+            os.environ["CHRONOS_DISPATCHER__HTTP__PROXY"] = served.url
+            with new_installation(browser, wanted) as (camera, node):
                 load_sample_data(node)
-                camera = Camera(page, console.url, wanted)
-                capture_failed_command(camera, node)
                 capture_normal_operation(camera, node)
                 webhook(camera, node)
-                capture_insights(camera, node)
                 capture_target_outage(camera, node, served)
-                outage(camera, node)
-        finally:
-            browser.close()
-            node.stop()
 
 
 if __name__ == "__main__":

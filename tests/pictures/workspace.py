@@ -44,17 +44,6 @@ MAILTO=ops@example.com
 */10 * * * *  curl -fsS https://shop.example.com/cache/warm
 0 9 31 2 *    /usr/local/bin/never
 """
-LOAD_SCRIPT: Final = """\
-import sqlite3
-db = sqlite3.connect("shop.db")
-db.execute("CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY)")
-print("Connected to shop.db")
-for region in ("north", "south", "west"):
-    print(f"Read 400 orders of the region {region}")
-db.executemany("INSERT INTO orders VALUES (?)", [(n,) for n in range(1200)])
-db.commit()
-print("Loaded 1200 orders")
-"""
 PAST_RUNS: Final = """\
 dag_id,logical_date,start_date,end_date,state,operator
 nightly_load,2026-01-31T01:00:00Z,2026-01-31T01:00:02Z,2026-01-31T01:04:30Z,success,bash
@@ -119,14 +108,8 @@ def load_sample_data(node: Node) -> None:
     )
 
 
-def wait_for_analytics(node: Node) -> None:
-    """Wait until the history is analysed for anomalies and the models are trained."""
-    exported = {"sql": "SELECT count(*) FROM executions WHERE job_name = 'report-build'"}
-    wait_for(
-        lambda: node.request("POST", "/api/v1/sql", json=exported)["rows"][0][0] == 2160,
-        what="the history is exported",
-    )
-    wait_for(lambda: node.request("GET", "/api/v1/findings")["findings"], LONG_S, what="findings")
+def train_models(node: Node) -> None:
+    """Train the models, as "Train now" does, and wait for them."""
     node.request("POST", "/api/v1/models/train", json={})
     wait_for(
         lambda: (
