@@ -149,6 +149,8 @@ operations/fleet:
   files: {"kind: baseline": house-rules.yaml}
   stdin: {config connection set: "$(last 'chr_\\S+')", cluster baseline push: y}
   before: {cluster fleet status: eventually healthy chronosctl cluster fleet status}
+  exits_with_1: [cluster fleet next]
+  prints: [must stay healthy for another]
 operations/region-placement:
   setup: chronosctl cluster region set frankfurt --country DE
 operations/region-sync:
