@@ -38,8 +38,13 @@ CRITICAL_THREADS = {"raft", "api"}
 """Threads that are unsafe to restart, so their failure stops the node."""
 UNSUPERVISED_THREADS = ("asyncio_", "AnyIO worker thread", "notify_", "Thread-")
 """Pools, whose errors reach the caller that waits for them, and this test's own servers."""
-UNSUPERVISED_TASKS = {"StandbyGate.before.<locals>.released", "Event.wait"}
-"""The two halves of `Leadership`'s wait, whose errors it raises."""
+UNSUPERVISED_TASKS = {
+    "StandbyGate.before.<locals>.released",
+    "Event.wait",
+    "FeatureHost._poll_conditions",
+}
+"""The two halves of `Leadership`'s wait, whose errors it raises, and the poll for unused services,
+which passes each error to the supervised service that waits for it."""
 
 
 @pytest.fixture

@@ -186,7 +186,8 @@ def test_a_second_node_that_waits_for_a_third_stays_a_learner(site, next_step):
     second = site.machine("n2").join(token, "--wait-for-third").wait_until_healthy()
     assert "add a third node" in control(first, "transfer --to n2")
     if next_step == "leave":
-        assert "the cluster now has n2" in control(first, "leave n1")
+        # The request is refused until the leader has learned that n2 has caught up.
+        wait_for(lambda: "the cluster now has n2" in control(first, "leave n1"))
         return
     assert second.stop() == 0
     with target() as server:
