@@ -1,6 +1,6 @@
 """The Chronos release version and the highest Raft log format level that it supports."""
 
-VERSION = "0.2.0"
+VERSION = "0.3.0.dev0"
 """Ends in `.dev0` between releases. A test checks that the copies in packaging files match it."""
 
 EXTENSIONS_VERSION = "0.1.4"
@@ -9,7 +9,7 @@ EXTENSIONS_VERSION = "0.1.4"
 BUILT_US = 1_798_761_600_000_000
 """The first day of the release month. A clock that shows an earlier time is wrong."""
 
-LEVEL = 7
+LEVEL = 8
 """The highest log format level that this build supports. See `engine/state/levels.py`."""
 
 RELEASED_LEVEL = 2

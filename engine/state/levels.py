@@ -135,7 +135,7 @@ class Rules:
         self.records_work: Final = level >= 6
         self.retries_unconfirmed_work: Final = level >= 6
 
-        # Not released yet.
+        # Release 0.2.0.
         self.checks_backup_locations: Final = level >= 7
         self.hands_over_commands: Final = level >= 7
         self.has_periods: Final = level >= 7
@@ -157,6 +157,8 @@ class Rules:
         self.watches_crontabs: Final = level >= 7
         self.watches_stale_metrics: Final = level >= 7
         self.deletes_anomalies_of_imports: Final = level >= 7
+
+        # Not released yet.
 
 
 @cache
