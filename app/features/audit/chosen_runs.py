@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import closing
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
@@ -10,12 +11,14 @@ from typing import Final, NamedTuple
 import duckdb
 
 from app.api.problems import not_found
-from app.features.logs.redacted_files import contains, files_by_run
+from app.features.audit.schemas import UnsearchableFile
+from app.features.logs.redacted_files import files_by_run, judge_file
 from app.node.context import NodeContext
 from engine.core import limits
 from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.files.store import ContentId
+from engine.files.unpacking.unpacker import Unpacker
 from engine.history.retention.cold_archive import TABLES, load_cold_rows
 from engine.history.retention.expiry import OWNER_ID, bind_condition, protected_runs
 from engine.history.retention.policy import LegalHoldScope
@@ -86,12 +89,13 @@ class ChosenRun(NamedTuple):
 
 
 class Match(NamedTuple):
-    """A run that contains the text, or has logs that were not read and that may."""
+    """A run that contains the text, or has logs or files that were not read and that may."""
 
     run: ChosenRun
     example: str
     logs: int
     unread_logs: int
+    unsearchable: tuple[UnsearchableFile, ...] = ()
 
 
 @dataclass
@@ -125,7 +129,7 @@ def search(
     deadline_us = node.clock.monotonic_us() + read_us
     open_runs = node.view.open_executions()
     held = history.held()  # this waits until the history has the runs that are no longer open
-    with history.cursor() as db:
+    with history.cursor() as db, closing(Unpacker()) as unpacker:
         selection = selection._replace(namespaces=_namespaces(db, selection.namespaces))
         _choose(history, db, selection, held)
         known = db.execute(
@@ -148,9 +152,8 @@ def search(
                 match = Match(run, examples.get(run.id, ""), 0, len(run.logged))
                 if node.clock.monotonic_us() < deadline_us:
                     match = _search_logs(node, run, replacer, match.example)
-                    example = match.example or _search_files(node, files.get(run.id, {}), replacer)
-                    match = match._replace(example=example)
-                if match.example or match.unread_logs:
+                    match = _search_files(node, match, files.get(run.id, {}), replacer, unpacker)
+                if match.example or match.unread_logs or match.unsearchable:
                     result.matches.append(match)
                     changed += not run.is_held
             if is_limited:
@@ -160,11 +163,31 @@ def search(
     return result
 
 
-def _search_files(node: NodeContext, files: Mapping[ContentId, str], replacer: Replacer) -> str:
-    """Return the example for a run of which only a file has the text, or ""."""
-    store = node.dispatch.contents
-    found = (name for content, name in files.items() if contains(store.path(content), replacer))
-    return next((f"the file {replacer.replace(name)} is deleted" for name in found), "")
+def _search_files(
+    node: NodeContext,
+    match: Match,
+    files: Mapping[ContentId, str],
+    replacer: Replacer,
+    unpacker: Unpacker,
+) -> Match:
+    """Add a run's unsearchable files to its match, and an example if only a file changes."""
+    example, unsearchable = match.example, list[UnsearchableFile]()
+    for content, name in files.items():
+        verdict = judge_file(node.dispatch.contents.path(content), replacer, unpacker)
+        shown = replacer.replace(name)
+        if verdict.is_deleted:
+            example = example or f"the file {shown} is deleted"
+        if verdict.problem:
+            unsearchable.append(
+                {
+                    "run": match.run.id,
+                    "job": match.run.job,
+                    "name": shown,
+                    "reason": verdict.problem,
+                    "deleted": verdict.is_deleted,
+                }
+            )
+    return match._replace(example=example, unsearchable=tuple(unsearchable))
 
 
 def _selected_open_runs(

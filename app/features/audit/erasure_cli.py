@@ -160,6 +160,13 @@ def _describe(output: types.OutputChanges, is_preview: bool) -> Iterator[str]:
             f"Not searched, but changed wherever a copy exists: {counted(count, 'log')}. They are "
             "in cold storage or on other machines, or the time for the search ran out."
         )
+    if files := output["unsearchable_files"]:
+        if files[0]["deleted"]:
+            verb = "would be" if is_preview else "were"
+            yield f"These files cannot be searched, so they {verb} deleted:"
+        else:
+            yield "These files cannot be searched, and are kept:"
+        yield from rows(files, ("job", "run", "name", "reason"), whole=("run", "name", "reason"))
     if count := output["held_runs"]:
         yield f"Left out: {counted(count, 'run')} under a legal hold. Lift it, and repeat this."
 

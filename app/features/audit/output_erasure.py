@@ -77,7 +77,7 @@ class OutputErasure:
             scope = structs.replace(scope, has_held_runs=changes["held_runs"] > 0)
         self.scope = scope
         if not self._redactor.may_read_output:
-            changes["jobs"] = []
+            changes["jobs"], changes["unsearchable_files"] = [], []
         return {**changes, "other_namespaces": others}
 
     def _default_scope(self, keys: Sequence[str]) -> ErasureScope:
@@ -105,7 +105,7 @@ class OutputErasure:
 def _remove_other_namespaces(found: SearchResult, scope: Sequence[str]) -> list[UnchangedNamespace]:
     """Remove the runs outside some namespaces from a result, and count them by namespace."""
     others: dict[str, UnchangedNamespace] = {}
-    for run, example, _, unread_logs in found.matches:
+    for run, example, _, unread_logs, _ in found.matches:
         if (name := run.namespace) not in scope:
             counts = others.setdefault(
                 name, {"namespace": name, "runs": 0, "held_runs": 0, "unread_logs": 0}

@@ -138,7 +138,7 @@ def summarize(matches: Sequence[Match], unfinished: Sequence[ChosenRun]) -> Outp
     """Count the runs that change by job, and those that are held or unfinished."""
     jobs: dict[str, ChangedJob] = {}
     changed = [match for match in matches if not match.run.is_held]
-    for run, example, logs, _ in changed:
+    for run, example, logs, *_ in changed:
         if example:
             if run.job not in jobs:
                 line = plain_line(example).encode(errors="replace").decode()
@@ -150,6 +150,7 @@ def summarize(matches: Sequence[Match], unfinished: Sequence[ChosenRun]) -> Outp
         "runs": sum(job["runs"] for job in jobs.values()),
         "jobs": [jobs[name] for name in sorted(jobs)],
         "unread_logs": sum(match.unread_logs for match in changed),
+        "unsearchable_files": [file for match in changed for file in match.unsearchable],
         "held_runs": len(matches) - len(changed) + unfinished_held,
         "unfinished_runs": len(unfinished) - unfinished_held,
     }

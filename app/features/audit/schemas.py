@@ -129,6 +129,17 @@ class ChangedJob(ResponseModel):
     """One of the lines, as it reads after the change."""
 
 
+class UnsearchableFile(ResponseModel):
+    """A stored file that may contain the text, because not all of it can be read."""
+
+    run: str
+    job: str
+    name: str
+    reason: str
+    deleted: bool
+    """Whether the file is deleted. A redaction deletes it, and an erasure keeps it."""
+
+
 class OutputChanges(ResponseModel):
     """The changes to the logs, responses, causes and outputs of the chosen runs."""
 
@@ -137,6 +148,7 @@ class OutputChanges(ResponseModel):
     jobs: list[ChangedJob]
     unread_logs: int
     """Number of logs that this node lacks or had no time to read. Every copy is changed too."""
+    unsearchable_files: list[UnsearchableFile]
     held_runs: int
     """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
     unfinished_runs: int

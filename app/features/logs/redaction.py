@@ -51,7 +51,7 @@ def replacer_of(text: str, pseudonym: str) -> Replacer:
     if pseudonym:
         return name_replacer(json.loads(text), pseudonym)
     matcher = SecretMatcher([text, *passwords_in(text)])
-    return Replacer(partial(_find_secret, matcher), HIDDEN)
+    return Replacer(partial(_find_secret, matcher), HIDDEN, deletes_unsearchable=True)
 
 
 def _find_secret(matcher: SecretMatcher, text: str) -> tuple[Span, ...]:

@@ -3593,6 +3593,7 @@ class ErasedOutput(TypedDict):
     jobs: list[ChangedJob]
     unread_logs: int
     """Number of logs that this node lacks or had no time to read. Every copy is changed too."""
+    unsearchable_files: list[UnsearchableFile]
     held_runs: int
     """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
     unfinished_runs: int
@@ -7255,6 +7256,7 @@ class OutputChanges(TypedDict):
     jobs: list[ChangedJob]
     unread_logs: int
     """Number of logs that this node lacks or had no time to read. Every copy is changed too."""
+    unsearchable_files: list[UnsearchableFile]
     held_runs: int
     """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
     unfinished_runs: int
@@ -12542,6 +12544,17 @@ class UnsavedRepository(TypedDict):
 
     repository: dict[str, Any]
     """The document that would create the repository."""
+
+
+class UnsearchableFile(TypedDict):
+    """A stored file that may contain the text, because not all of it can be read."""
+
+    run: str
+    job: str
+    name: str
+    reason: str
+    deleted: bool
+    """Whether the file is deleted. A redaction deletes it, and an erasure keeps it."""
 
 
 class UpgradeOrder(TypedDict):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import os
 import stat
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -12,10 +13,9 @@ from typing import IO, Final, NamedTuple, TypeAlias
 import msgspec
 
 from engine.core import limits
-from engine.dispatch.secrets.file_search import FileSearch
+from engine.dispatch.secrets.file_search import FileSearch, SecretFound
 from engine.dispatch.secrets.redactor import redact
 from engine.files.names import name_problem, printable
-from engine.files.store import chunks_of
 from engine.model.runs.report import StoredFile
 from engine.model.runs.stack import STACK_BYTES_MAX, STACK_FILE, Stack
 from engine.model.validation.texts import map_texts
@@ -78,10 +78,10 @@ class FileSaver:
         """Store a file whose name has been checked, or raise `Withheld` or `OSError`."""
         if path == STACK_FILE:
             content = _redacted_stack(file.read(STACK_BYTES_MAX), self._secrets)
-            digest, size = self._save(self._checked([content])), len(content)
+            digest, size = self._save(self._checked(io.BytesIO(content))), len(content)
             self.stack = msgspec.json.decode(content, type=Stack)
         else:
-            digest, size = self._save(self._checked(chunks_of(file))), file.tell()
+            digest, size = self._save(self._checked(file)), file.tell()
         self._bytes_left -= size
         return StoredFile(name=path, size_bytes=size, digest=digest)
 
@@ -89,16 +89,14 @@ class FileSaver:
         shown = redact(printable(path), self._secrets)
         return StoredFile(name=shown, size_bytes=size, problem=problem)
 
-    def _checked(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
-        overlap, tail, size = self._search.overlap, b"", 0
-        for chunk in chunks:
-            self.check_size(size := size + len(chunk))
-            if overlap:  # the run has secrets
-                searched = tail + chunk
-                if self._search.is_in(searched):
-                    raise Withheld(HAS_SECRET)
-                tail = searched[-overlap:]
-            yield chunk
+    def _checked(self, file: IO[bytes]) -> Iterator[bytes]:
+        size = 0
+        try:
+            for chunk in self._search.checked_chunks(file):
+                self.check_size(size := size + len(chunk))
+                yield chunk
+        except SecretFound:
+            raise Withheld(HAS_SECRET) from None
 
 
 class _Collector:

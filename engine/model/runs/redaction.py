@@ -54,6 +54,7 @@ class Replacer(NamedTuple):
     """Replaces the spans that `find` returns, which are sorted and do not overlap.
 
     If there are `literals`, every match contains one of them, so SQL can skip other rows.
+    With `deletes_unsearchable`, a file that cannot be searched counts as having the text.
 
     >>> replacer = Replacer(lambda text: [(4, 7)], "***")
     >>> replacer.replace("one two three")
@@ -63,6 +64,7 @@ class Replacer(NamedTuple):
     find: Callable[[str], Sequence[tuple[int, int]]]
     replacement: str
     literals: Sequence[str] = ()
+    deletes_unsearchable: bool = False
 
     def replace(self, text: str) -> str:
         parts, position = [], 0

@@ -390,6 +390,22 @@ def test_a_redaction_deletes_the_files_that_have_the_text(project):
     assert project.ctl("run", "files", "leaky", "other").stdout == "fine\n"
 
 
+def test_a_redaction_deletes_and_lists_a_file_that_it_cannot_search(project, tmp_path):
+    write = 'cd "$CHRONOS_FILES"; seq 9999 | gzip > whole.gz; head -c 99 whole.gz > cut.gz'
+    project.apply(job("packer", write))
+    run = project.succeed("packer")
+    request = {"text": "hunter22", "runs": [run["id"]]}
+    done = project.node.request("POST", "/api/v1/audit/redact", json=request)
+    (listed,) = done["output"]["unsearchable_files"]
+    assert (listed["name"], listed["reason"], listed["deleted"]) == (
+        "cut.gz",
+        "it is damaged",
+        True,
+    )
+    assert "redaction" in project.try_ctl("run", "files", "packer", "cut.gz").stderr
+    project.ctl("run", "files", "packer", "whole.gz", "--to", str(tmp_path / "saved"))
+
+
 def test_files_are_deleted_oldest_first_but_code_and_held_files_stay(tmp_path):
     limit = {"history": {"logs": {"disk_max": "5MiB"}}}
     with nodes_with_commands(tmp_path / "node", 1, **limit) as nodes:
