@@ -12,7 +12,7 @@ from engine.raft.membership import read_membership
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, job, target, wait_for
 from tests.kit.forked_programs import forked_program
 from tests.kit.local_pods import PATH, LocalRelease
-from tests.kit.releases import check_out
+from tests.kit.releases import PREVIOUS_RELEASE, check_out
 
 pytestmark = [pytest.mark.external, pytest.mark.slow]
 
@@ -91,13 +91,13 @@ def test_scaling_needs_no_restart_and_reuses_old_volumes(release):
 
 
 def test_the_chart_runs_a_pinned_image_of_the_last_release_until_it_is_upgraded(release, tmp_path):
-    source = check_out("0.1.4", tmp_path / "image")
+    source = check_out(PREVIOUS_RELEASE, tmp_path / "image")
     program = source / "chronos"
     program.write_text(f'#!/bin/sh\ncd {source} && exec {sys.executable} -m app.cli.serve "$@"\n')
     program.chmod(0o755)
     with target() as sink:
         current_path, release.path = release.path, f"{source}:{PATH}"
-        release.upgrade(nodes=3, image={"tag": "0.1.4"})
+        release.upgrade(nodes=3, image={"tag": PREVIOUS_RELEASE})
         wait_for(lambda: release.failures() or all(node.healthy() for node in release.nodes[:3]))
         assert not release.failures()
         call(release.nodes[0], "jobs", job("tick", f"{sink.url}/tick"))

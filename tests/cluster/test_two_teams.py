@@ -18,7 +18,6 @@ from tests.cluster.two_teams.users import User
 from tests.kit import git_server
 from tests.kit.access import ADMIN
 from tests.kit.cluster import wait_for
-from tests.kit.owners import was_deleted
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -62,8 +61,7 @@ def assert_isolated(world: World, user: User) -> None:
 def test_the_sweep_shows_an_administrator_all_canaries_but_no_secret(world: World) -> None:
     """The control for the reads: their requests are valid, and the canaries are there to find."""
     alpha = world.alpha
-    if not was_deleted("GET /api/v1/fleet"):
-        wait_for(lambda: alpha.canary("failing") in json.dumps(world.root.get("fleet")))
+    wait_for(lambda: alpha.canary("failing") in json.dumps(world.root.get("fleet")))
     sweep = Sweep(world, world.root, alpha.canary.secret | world.beta.canary.secret)
     served = sweep.read_routes()
     sweep.query_history()

@@ -22,8 +22,7 @@ from tests.kit.event_receiver import EventReceiver
 
 pytestmark = pytest.mark.external
 
-EXAMPLE = ROOT / "tests" / "data" / "released" / "0.1.0-chronos-cron" / "example"
-"""The example package as it was released. It must keep working unchanged."""
+EXAMPLE = ROOT / "data" / "plugins" / "python"
 BROKEN = {
     "ends": ("chronos.kinds", "ends", "raise SystemExit(3)"),
     "lacks": ("chronos.dispatchers", "lacks", "import a_library_that_nobody_has"),

@@ -61,7 +61,7 @@ VOLATILE_RESOURCE_FIELDS = {
 
 
 def test_every_earlier_log_format_level_has_a_recording() -> None:
-    released = {f"level-{level}" for level in (3, 4, 5, 6)}  # `test_released_data.py` opens them
+    released = {f"level-{level}" for level in range(3, 8)}  # `test_released_data.py` opens them
     assert set(LEVELS) | released >= {f"level-{level}" for level in range(LEVEL)}
 
 

@@ -10,7 +10,7 @@ import pytest
 
 GROUPS = {
     "installation": (None, r"/test_(installation|platforms|deploy|added_\w+|generated_client)\.py"),
-    "walkthroughs": (None, r"^tests/docs/|/test_released_"),
+    "walkthroughs": (None, r"^tests/docs/"),
     "browser": ("browser", None),
     "simulation": ("simulation", None),
     "cluster": ("cluster", r"^tests/cluster/|_cluster\.py"),
@@ -42,14 +42,12 @@ SERVERS = {
 """Smaller groups, with the tests of one server, and the words for it in the names of tests."""
 
 GATE = (
-    # What earlier releases wrote, documented and ran
-    "tests/app/test_released",
-    "tests/cluster/test_upgrade_waits.py",
-    "tests/docs/test_released",
-    "tests/integration/test_added_packages.py",
+    # The data of earlier releases, and an upgrade from the previous one
+    "tests/cluster/test_upgrade_from_release.py",
     "tests/integration/test_old_data.py",
-    "tests/integration/test_older_node.py",
-    "tests/integration/test_released",
+    "tests/integration/test_released_data.py",
+    # An extension package
+    "tests/integration/test_added_packages.py",
     # An installed wheel
     "tests/integration/test_installation.py",
     # One browser journey, and what a new user sees first

@@ -21,7 +21,6 @@ from app.cli.serve import app as chronos
 from tests.docs.walkthrough import Walkthrough
 from tests.kit.certificates import Authority
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, wait_for
-from tests.kit.owners import was_deleted
 from tests.kit.servers.moto import running_moto
 
 PROGRAMS = {"chronosctl": get_command(chronosctl), "chronos": get_command(chronos)}
@@ -54,8 +53,6 @@ def calls(line: str) -> Iterator[list[str]]:
 
 def check(words: list[str]) -> None:
     """Parse a command line, raising the usage error that the program would raise."""
-    if was_deleted(" ".join(words)):
-        return
     name, *rest = words
     command, context = PROGRAMS[Path(name).name], None
     while True:

@@ -8,6 +8,8 @@ import pytest
 from tests.kit.cluster import ROOT
 
 FOLDER = ROOT / "tests" / "data" / "released"
+PREVIOUS_RELEASE = "0.2.0"
+"""The release from which upgrades are tested, and with which benchmarks compare."""
 
 
 def recorded(release, part):

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from engine.core.clock import SECOND_US
-from tests.kit.cluster import ROOT, Cluster, Node
+from tests.kit.cluster import Cluster, Node
 from tests.kit.pipeline import at
 from tests.kit.programs import require
 from tests.torture.network import find_libfaketime
@@ -30,14 +30,14 @@ class SteppedCluster(Cluster):
 
 
 @contextmanager
-def stepped_cluster(folder, count, source=ROOT):
+def stepped_cluster(folder, count):
     """Yield a cluster at noon on 10 March. All processes that start meanwhile get its clock."""
     library = find_libfaketime()
     require(library is not None, "libfaketime (apt-get install libfaketime)")
     nodes = SteppedCluster(folder, count)
     nodes.step_to("10 12:00")
     for node in nodes.nodes:
-        node.forks, node.source = None, source
+        node.forks = None
     with pytest.MonkeyPatch.context() as patch:
         for name, value in faketime_environment(library, nodes.clock_file).items():
             patch.setenv(name, value)

@@ -7,8 +7,6 @@ If this test fails for a new module, get a `Route` from `Egress` and use `http_c
 import re
 from pathlib import Path
 
-from tests.kit.owners import was_deleted
-
 ROOT = Path(__file__).parents[2]
 OTHER_PROGRAMS = (
     "app/cli/",
@@ -89,8 +87,6 @@ def test_no_module_opens_connections_outside_the_shared_path():
         for path in (ROOT / package).rglob("*.py")
         if CONNECTS.search(path.read_text())
     }
-    excepted = tuple(
-        path for paths in EXCEPTIONS.values() for path in paths if not was_deleted(path)
-    )
+    excepted = tuple(path for paths in EXCEPTIONS.values() for path in paths)
     assert not {path for path in clients if not path.startswith(excepted + OTHER_PROGRAMS)}
     assert not [path for path in excepted if not any(name.startswith(path) for name in clients)]

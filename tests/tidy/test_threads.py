@@ -3,8 +3,6 @@
 import re
 from pathlib import Path
 
-from tests.kit.owners import was_deleted
-
 ROOT = Path(__file__).parents[2]
 OTHER_PROGRAMS = (
     "app/cli/",
@@ -36,5 +34,5 @@ def test_threads_are_started_through_the_supervisor():
         for path in (ROOT / package).rglob("*.py")
         if re.search(r"\bThread\(", path.read_text())
     }
-    expected = {path for path in UNSUPERVISED if not was_deleted(path)}
+    expected = set(UNSUPERVISED)
     assert {path for path in starters if not path.startswith(OTHER_PROGRAMS)} == expected

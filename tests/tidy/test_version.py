@@ -43,7 +43,6 @@ def test_the_version_is_later_than_every_recorded_release():
 
 def test_a_node_accepts_packages_written_from_earlier_examples():
     assert EXTENSIONS_VERSION.startswith("0.1."), "they require chronos-cron>=0.1,<0.2"
-    assert (FOLDER / EXTENSIONS_VERSION / "extensions.json").exists()
 
 
 @pytest.mark.parametrize("program", ["chronos", "chronosctl"])

@@ -1,11 +1,11 @@
-"""Calls every method of the legacy client on a real node.
-
-`tests/app/test_released.py` compares its signatures and requests with those of each release.
-"""
+"""Calls every method of the legacy client on a real node."""
 
 import inspect
 import re
 from contextlib import closing, suppress
+from datetime import UTC, datetime
+from decimal import Decimal
+from types import SimpleNamespace
 
 import pytest
 from starlette.routing import Match
@@ -18,9 +18,27 @@ from app.client.jobs import JobCalls
 from app.features.plugins.compiler import compile_into
 from tests.kit.cluster import ROOT
 from tests.kit.fixtures.cli import server
-from tests.kit.interface.legacy_client import METHODS, required_arguments
 from tests.kit.modules import plugin
 
+METHODS = [
+    name
+    for name, _ in inspect.getmembers(Client, inspect.isfunction)
+    if not name.startswith("_") and name != "close"
+]
+ARGUMENTS_BY_NAME = {
+    "ref": "a/b",
+    "form": "csv",
+    "timing": {"schedule": "@daily", "timezone": None},
+    "params": {"zone": "UTC"},
+    "plural": "secrets",
+    "plan": {"action": "update", "job_id": "a/b", "version": 1, "document": {}},
+    "charge": SimpleNamespace(
+        billed=Decimal(1),
+        since=datetime(2026, 11, 1, tzinfo=UTC),
+        until=datetime(2026, 12, 1, tzinfo=UTC),
+    ),
+}
+ARGUMENTS_BY_TYPE = {"bytes": b"x", "int": 3, "float": 1.5, "list": ["x"], "Sequence": ["x"]}
 ARGUMENTS = {
     "export_replay": {"form": "json"},
     "switch_target": {"action": "open"},
@@ -29,6 +47,22 @@ ARGUMENTS = {
 """Parts of a path that have only a few valid values."""
 LEFT_OUT = ("follow_events", "load_demo")
 """The event stream never ends, and the demo would create many jobs."""
+
+
+def sample_argument(parameter):
+    kind = str(parameter.annotation).split("|")[0].strip().split("[")[0]
+    by_type = ARGUMENTS_BY_TYPE | {"str": parameter.name, "bool": parameter.default is not True}
+    return ARGUMENTS_BY_NAME.get(
+        parameter.name, by_type.get(kind, {"name": "a", "sql": "SELECT 1"})
+    )
+
+
+def required_arguments(method):
+    return {
+        name: sample_argument(parameter)
+        for name, parameter in inspect.signature(method).parameters.items()
+        if parameter.default is parameter.empty and parameter.kind is not parameter.VAR_KEYWORD
+    }
 
 
 @pytest.fixture(scope="module")

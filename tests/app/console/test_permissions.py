@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import json
 from types import SimpleNamespace
 
 import pytest
@@ -10,7 +9,6 @@ from app.client.errors import ApiError
 from app.console import login
 from app.console.navigation import chosen_tab, find_pages, is_offered
 from app.console.session import WHO, Console
-from tests.kit.cluster import ROOT
 
 SOME = {"job:read": {"namespaces": ["web"]}, "job:create": {"everywhere": True, "except": ["pay"]}}
 
@@ -97,9 +95,3 @@ def test_forbidden_page_names_who_can_grant_the_permission(
     audit = next(entry.page for entry in find_pages() if entry.path == "audit")
     login.show_missing_permission(audit.title, audit.needs, console)
     assert messages == ["Audit log needs admin:audit, which ann lacks", "bob can grant it"]
-
-
-def test_no_new_page_takes_a_url_that_an_extension_may_have() -> None:
-    released = json.loads((ROOT / "tests/data/released/0.1.4/pages.json").read_text())
-    added = {f"/{entry.path}" for entry in find_pages()} - {*released}
-    assert added == set(), "make the page a tab of an existing one"

@@ -11,9 +11,9 @@ from functools import cache
 from pathlib import Path
 
 from tests.kit.cluster import ROOT
+from tests.kit.releases import PREVIOUS_RELEASE
 
 FOLDER = ROOT / "data" / "var" / "bench"
-RELEASE = "0.1.4"
 
 
 def scratch_folder() -> tempfile.TemporaryDirectory[str]:
@@ -36,7 +36,7 @@ def go_program() -> Path:
 
 def release_source() -> Path:
     """Extract the previous release from the Git history, and return its folder."""
-    commit = (ROOT / "tests/data/released" / RELEASE / "commit").read_text().strip()
+    commit = (ROOT / "tests/data/released" / PREVIOUS_RELEASE / "commit").read_text().strip()
     source = FOLDER / commit
     if source.exists():
         return source
@@ -46,7 +46,7 @@ def release_source() -> Path:
             subprocess.run(["git", "archive", "-o", archive, commit], cwd=ROOT, check=True)
         except (OSError, subprocess.CalledProcessError):
             sys.exit(
-                f"Release {RELEASE} (commit {commit}) is not in this checkout's Git history. "
+                f"Release {PREVIOUS_RELEASE} (commit {commit}) is not in the Git history. "
                 "Run `git fetch --unshallow`, or leave it out with `--only chronos,baseline`."
             )
         extracted.mkdir()

@@ -13,7 +13,7 @@ from engine.core.version import LEVEL
 from tests.kit.cluster import ROOT, job, target, wait_for
 from tests.kit.features.backups import back_up, job_names, wait_until_verified
 from tests.kit.machines import open_site
-from tests.kit.releases import check_out
+from tests.kit.releases import PREVIOUS_RELEASE, check_out
 from tests.kit.servers.rclone import KEY, SECRET, RcloneS3
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
@@ -91,19 +91,11 @@ def test_inspect_a_backup_in_rclone_and_release_it(tmp_path, s3_url):
         assert max(Counter(arrival.key for arrival in sink.arrivals).values()) == 1
 
 
-@pytest.mark.parametrize("release", ["0.1.2", "0.1.3", "0.1.4"])
-def test_roll_back_an_upgrade(tmp_path, release, monkeypatch):
+def test_roll_back_an_upgrade(tmp_path):
     with open_site(tmp_path) as site, target() as sink:
         node, second = site.machine("first"), site.machine("second")
-        node.source = second.source = check_out(release, tmp_path / "release")
-        if release != "0.1.2":
-            node.init()
-        else:  # it has no `chronos init`
-            node.scheme = second.scheme = "http"
-            monkeypatch.setenv("CHRONOS_CLUSTER__NODE_ID", node.name)
-            monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__ADDRESS", node.raft)
-            monkeypatch.setenv("CHRONOS_SERVER__HTTP__ADDRESS", node.http)
-            node.run("serve").wait_until_healthy()
+        node.source = second.source = check_out(PREVIOUS_RELEASE, tmp_path / "release")
+        node.init()
         start_payments(node, sink)
         assert node.stop() == 0
         values = {"node.tar.gz": tmp_path / "node.tar.gz", "/var/lib/chronos": node.data_dir}
@@ -120,33 +112,6 @@ def test_roll_back_an_upgrade(tmp_path, release, monkeypatch):
         node.request("POST", "/api/v1/cluster/release", json={"from_now": True})
         wait_for_payments(sink)
         assert max(Counter(arrival.key for arrival in sink.arrivals).values()) == 1
-        if release != "0.1.2":
-            second.join(node.create_token())
-        else:
-            monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__PEERS", f'["{node.raft}", "{second.raft}"]')
-            second.run("serve", *second.identity())
-            assert node.stop() == 0
-            node.run("serve")
+        second.join(node.create_token())
         wait_for(lambda: job_names(second.wait_until_healthy()) == {"pay"})
         assert second.status()["level"] < LEVEL
-
-
-def test_the_backup_of_an_older_release_repeats_no_runs(tmp_path, monkeypatch):
-    monkeypatch.setenv("CHRONOS_CLUSTER__BACKUP_FOLDERS", f'["{tmp_path}"]')
-    with open_site(tmp_path) as site, target() as sink:
-        node, location = site.machine("first"), str(tmp_path / "backup")
-        node.scheme, node.source = "http", check_out("0.1.2", tmp_path / "release")
-        start_payments(node.run("serve", *node.identity()).wait_until_healthy(), sink)
-        node.request("POST", "/api/v1/backups", json={"name": "night", "place": location})
-        wait_until_verified(node, "night")
-        at = rfc3339(SystemClock().now_us())
-        wait_for_payments(sink)
-        node.request("DELETE", "/api/v1/jobs/default%2Fpay")
-        back_up(SimpleNamespace(leader=lambda: node), "night")
-        assert node.stop() == 0
-        node.source = ROOT
-        assert node.run("restore", location, "--at", at, "--replace").wait() == 0, node.log()
-        assert "default/pay" in node.log()
-        node.run("serve", *node.identity())
-        wait_for_payments(sink)
-        assert max(Counter(arrival.key for arrival in sink.arrivals).values()) == 1

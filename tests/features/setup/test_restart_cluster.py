@@ -1,12 +1,9 @@
 """`chronosctl cluster restart` on real nodes, and the alarm when no restart follows a change."""
 
-import shutil
-
 import pytest
 
 from tests.kit.cluster import job, target, wait_for
 from tests.kit.features.setup import control, restart
-from tests.kit.releases import check_out
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -64,15 +61,3 @@ def test_one_alarm_follows_if_no_node_restarts(nodes):
     (message,) = wait_for(lambda: restart_alarms(second))
     assert "n1, n2, n3" in message
     assert "cluster.memory_limit" in message
-
-
-@pytest.mark.external
-def test_a_node_of_an_earlier_release_is_named(site, tmp_path):
-    old, new = site.machine("n1"), site.machine("n2")
-    old.source = check_out("0.1.4", tmp_path / "release")
-    new.join(old.init().printed_token()).wait_until_healthy()
-    shutil.copy(old.data_dir / "admin-password", new.data_dir)
-    assert "n1 runs 0.1.4, which cannot restart on request" in control(new, "restart")
-    assert "upgrade all nodes" in control(new, "settings set cluster.memory_limit=2GiB")
-    assert "this node runs an earlier release" in control(old, "restart")
-    assert (starts(old), starts(new)) == (1, 1)

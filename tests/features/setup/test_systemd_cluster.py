@@ -3,14 +3,12 @@
 import json
 import re
 import secrets
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from engine.core.version import VERSION
 from tests.kit.cluster import ROOT, wait_for
 from tests.kit.installation import uv
-from tests.kit.releases import check_out
 from tests.kit.servers import systemd
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
@@ -188,67 +186,3 @@ ExecStart=/opt/chronos/bin/chronos worker --config {CONFIG} --grace 0s
         wait_for((server.root / "srv/started").exists)
         server.output("systemctl stop chronos-worker")
         assert (server.root / "srv/cleaned").exists()
-
-
-def upgrade_commands(wheel):
-    page = (ROOT / "docs/operations/upgrades.md").read_text()
-    section = page.split("\n## Upgrade a machine with systemd\n")[1]
-    script = re.search(r"```bash\n(.*?)```", section, re.DOTALL)[1]
-    return script.replace("/path/to/the/checkout[all]", f"{systemd.WHEELS}/{wheel.name}[node]")
-
-
-def test_three_machines_are_upgraded_from_the_previous_release(shared, wheel, tmp_path):
-    former = build_wheel(shared, check_out("0.1.4", tmp_path / "release"), "0.1.4")
-    backups = tmp_path / "backups"
-    backups.mkdir()
-    backups.chmod(0o777)
-    with systemd.machines(tmp_path, shared | {"/mnt/backups": backups}) as boot:
-        first, second, third = servers = [boot(f"web{number}") for number in (1, 2, 3)]
-        third.output("useradd --system --uid 700 chronos")
-        second.output("echo 'logging: {level: warning}' > /srv/node.yaml")
-        command, commands = "chronos init", {}
-        for number, server in enumerate(servers, 1):
-            server.install(former)
-            config = "--config /srv/node.yaml" if server is second else ""
-            commands[server] = f"{command} {FLAGS} --address 127.0.0.{number} {config}"
-            output = server.output(commands[server])
-            if server is first:
-                command = re.search(r"chronos join node\.\S+", output)[0]
-        log_in(first)
-
-        counter = Counter(first, first)
-        for server in reversed(servers):
-            with ThreadPoolExecutor() as threads:
-                upgrade = threads.submit(server.output, upgrade_commands(wheel))
-                if server is first:  # its worker would terminate the command, so the script waits
-                    wait_for(lambda: first.run("pgrep -x flock").returncode == 0)
-                    wait_until_healthy(first)
-                    # The old worker imports some modules of the new release only now.
-                    first.output("chronosctl config secret set token", "correct-horse")
-                    script, env = 'echo "KeyError: $A"; exit 1', {"A": "${secret:token}"}
-                    run_command(first, first.name, script, flags="", env=env)
-                    runs = "chronosctl run list --job try -o json"
-                    wait_for(lambda runs=runs: '"KeyError: ***"' in first.output(runs))
-                    counter.finish()
-                upgrade.result()
-            assert VERSION in server.output("chronos --version")
-            wait_until_healthy(server)
-            assert run_command(first, server.name, "echo upgraded") == "upgraded"
-
-        # The units of 0.1.4 keep working, until the repeated command replaces them.
-        assert "all nodes were restarted" in first.output(PERMIT_BACKUPS)
-        assert "web3 runs as UID 700" in first.run(PREVIEW, BACKUP).stdout
-        assert "repeat its --data-dir" in first.run(f"{commands[first]} --data-dir /srv/a").stdout
-        counter = Counter(first, second)
-        for server in servers:
-            assert not has_shipped_units(server)
-            server.output(commands[server])
-            assert has_shipped_units(server)
-            assert run_command(first, server.name, "id -un", user="daemon") == "daemon"
-        assert "level: warning" in second.output(f"chronos check-config --config {CONFIG}")
-        assert "all nodes were restarted" in first.output("chronosctl cluster restart")
-
-        # From this release on, an upgrade does not wait for commands.
-        script = upgrade_commands(wheel).replace("--upgrade", "--force-reinstall")
-        second.output(re.sub(r"(?m)^lock=.*", "", script))
-        counter.finish()

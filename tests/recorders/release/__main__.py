@@ -2,7 +2,7 @@
 
 CHECKOUT is a checkout of the release on which `make setup` has run. Its code runs in its own
 environment, and the results go to `tests/data/released/NAME` of this checkout. NAME defaults to the
-release's version. Then add its README and tutorial to `tests/docs/released_walkthroughs.yaml`.
+release's version.
 """
 
 import os
@@ -10,8 +10,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.kit.cluster import ROOT
-from tests.recorders.release import manual
+from tests.kit.releases import FOLDER
 
 
 def version_of(checkout):
@@ -21,18 +20,17 @@ def version_of(checkout):
 
 
 def record(checkout, name=None):
-    folder = ROOT / "tests" / "data" / "released" / (name or version_of(checkout))
+    folder = FOLDER / (name or version_of(checkout))
     (folder / "data").mkdir(parents=True, exist_ok=True)
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=checkout)
     (folder / "commit").write_bytes(commit)
-    manual.record(checkout, folder / "manual")
-    # `tests` is a namespace package: test modules that the release lacks come from this checkout.
-    paths = os.pathsep.join(map(str, (checkout, checkout / "app" / "sdk", ROOT)))
     environment = {k: v for k, v in os.environ.items() if not k.startswith("CHRONOS_")}
-    outputs = {"interface": folder, "data": folder / "data", "log_level": folder / "data"}
-    for module, output in outputs.items():
-        command = [checkout / ".venv/bin/python", "-m", f"{__package__}.{module}", output]
-        subprocess.run(command, cwd=checkout, env=environment | {"PYTHONPATH": paths}, check=True)
+    environment["PYTHONPATH"] = os.pathsep.join(map(str, (checkout, checkout / "app" / "sdk")))
+    # The recorders are this checkout's, and everything that they import is the release's.
+    for recorder in ("data.py", "log_level.py"):
+        script = Path(__file__).with_name(recorder)
+        command = [checkout / ".venv/bin/python", script, folder / "data"]
+        subprocess.run(command, cwd=checkout, env=environment, check=True)
 
 
 if __name__ == "__main__":

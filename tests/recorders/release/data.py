@@ -1,9 +1,14 @@
-"""Records a data directory and a backup, written by a node of the code in the current directory.
+"""Records the data that a node of the code in the current directory writes.
 
-`python -m tests.recorders.release.data FOLDER` is run by the release recorder.
+`directory.tar.gz` is its data directory, `node.tar.gz` is what `chronos backup` makes of that,
+and `backup.tar.gz` is its continuous backup.
+
+The release recorder runs this file with the output folder as its argument.
 """
 
+import hashlib
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -11,10 +16,11 @@ import tarfile
 import tempfile
 import time
 from pathlib import Path
+from urllib.parse import urlencode
 
 import yaml
 
-from tests.kit.cluster import Node, free_ports, target, wait_for
+from tests.kit.cluster import HTTP, Node, free_ports, target, wait_for
 from tests.kit.modules import plugin
 from tests.recorders.release.json_lines import to_lines
 
@@ -25,12 +31,15 @@ PASSWORD = "recorded password 1"
 SETTINGS = {
     "auth": {"type": "api_key", "keys": [{"name": "recorder", "key": ADMIN_KEY}]},
     "analytics": {"enabled": False},
+    "dispatcher": {"commands": {"modes": ["host"]}},
 }
 PATHS = (
     *("jobs", "jobs/default%2Freport/versions", "workflows", "calendars", "pauses", "queries/runs"),
     *("incidents", "executions?limit=1000", "audit?limit=1000"),
 )
 """Responses to record, besides those for resources and workflow runs."""
+JOBS_WITH_CODE = ("extract", "count", "sales")
+"""The jobs in the folder `project`."""
 
 
 class Recording:
@@ -72,6 +81,31 @@ class Recording:
         wait_for(lambda: self.call("GET", "jobs/default%2Ffrequent")["last_run"])
         self.call("POST", "jobs/default%2Ffrequent/disable")
 
+    def apply_project(self):
+        project = self.config.with_name("project")
+        shutil.copytree(Path(__file__).with_name("project"), project)
+        environment = os.environ | {"CHRONOS_URL": self.node.url, "CHRONOS_API_KEY": ADMIN_KEY}
+        for name in ("jobs.yaml", "sales.py"):
+            command = [sys.executable, "-m", "app.cli.main", "apply", "-f", project / name]
+            subprocess.run(command, env=environment, check=True)
+
+    def run_with_files(self, job):
+        """Run a job with code, and return the SHA-256 of each of its files by download path."""
+        path = f"executions/{self.call('POST', f'jobs/default%2F{job}/trigger')['id']}"
+        wait_for(lambda: self.call("GET", path).get("completed_at"))
+        assert self.call("GET", path)["status"] == "success", self.call("GET", path)
+        files = wait_for(lambda: self.call("GET", f"{path}/files")["files"], what="the files")
+        queries = (urlencode({"name": file["name"]}) for file in files)
+        return self.checksums(f"{path}/files/download?{query}" for query in queries)
+
+    def checksums(self, paths):
+        headers = {"Authorization": f"Bearer {ADMIN_KEY}"}
+        checksums = {}
+        for path in paths:
+            response = HTTP.get(f"{self.node.url}/api/v1/{path}", headers=headers)
+            checksums[path] = hashlib.sha256(response.raise_for_status().content).hexdigest()
+        return checksums
+
     def run_workflow(self, *, approve):
         run = self.call("POST", "workflows/default%2Fpublish/trigger")["id"]
         path = f"workflows/default%2Fpublish/runs/{run}"
@@ -108,6 +142,8 @@ def _write(recording, output):
     recording.start(snapshot_interval="1s")
     recording.create_resources()
     recording.run_jobs()
+    recording.apply_project()
+    results = recording.run_with_files("extract") | recording.run_with_files("sales")
     finished = recording.run_workflow(approve=True)
     wait_for((node.data_dir / "raft" / "raft.snapshot").exists, what="a snapshot")
     node.stop()
@@ -118,14 +154,20 @@ def _write(recording, output):
     # What follows is only in the log tail, both of the data directory and of the backup.
     recording.call("PATCH", "jobs/default%2Freport", {"description": "Edited after the snapshot."})
     recording.call("POST", "semaphores", {"name": "after-snapshot", "permits": 1})
+    results |= recording.run_with_files("count")
     waiting = recording.run_workflow(approve=False)
-    responses = recording.responses(finished, waiting)
+    code_paths = [f"jobs/default%2F{job}/code" for job in JOBS_WITH_CODE]
+    code = recording.checksums(f"{path}/download" for path in code_paths)
+    responses = recording.responses(finished, waiting, *code_paths)
     marker = recording.call("POST", "semaphores", {"name": "last-entry"})
     recording.wait_for_backup(since=marker["created_at"][:19])
     node.kill()
 
     (node.data_dir / "node.log").unlink()
     shutil.rmtree(node.data_dir / "plugins" / "compiled", ignore_errors=True)  # machine code
+    shutil.rmtree(node.data_dir / "run-work", ignore_errors=True)  # has this machine's paths
+    (node.data_dir / "run-logs/archive/ballast").unlink()  # random bytes that reserve space
+    _archive(node.data_dir, output / "directory.tar.gz")
     archive = node.data_dir.with_name("node.tar.gz")
     command = [
         sys.executable,
@@ -138,8 +180,7 @@ def _write(recording, output):
     ]
     subprocess.run(command, check=True)
     shutil.copyfile(archive, output / "node.tar.gz")
-    with tarfile.open(output / "backup.tar.gz", "w:gz") as tar:
-        tar.add(BACKUP_FOLDER, ".", filter=_without_owner)
+    _archive(BACKUP_FOLDER, output / "backup.tar.gz")
     expected = {
         "secrets.key": (node.data_dir / "secrets.key").read_text(),
         "key": recording.key,
@@ -147,8 +188,15 @@ def _write(recording, output):
         "target": recording.target_url,
         "documents": recording.documents,
         "responses": responses,
+        "code": code,
+        "results": results,
     }
     (output / "expected.json").write_text(to_lines(expected, depth=2) + "\n")
+
+
+def _archive(folder, path):
+    with tarfile.open(path, "w:gz") as tar:
+        tar.add(folder, ".", filter=_without_owner)
 
 
 def _without_owner(member):

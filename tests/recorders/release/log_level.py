@@ -1,4 +1,4 @@
-"""Records the rules and log commands of each log format level: `python -m ... FOLDER`.
+"""Records the rules and log commands of each log format level: `python log_level.py FOLDER`.
 
 It runs in the environment of the release. `tests/tidy/test_log_levels.py` compares the result.
 """
