@@ -10,12 +10,20 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any, BinaryIO, Final
 
-from app.cli.documents import FileDocument, can_have_code, is_job, job_ref, reference
+from app.cli.documents import (
+    FileDocument,
+    can_have_code,
+    document_files,
+    is_job,
+    job_ref,
+    reference,
+)
 from app.cli.session import print_notice, print_warning
 from app.client.api import ApiClient
 from app.client.code_lock import lock_key, saved_lock_path
 from app.client.code_packing import PackedCode, commands_in, pack, upload
 from app.client.errors import ApiError
+from app.client.git_listing import EXPORTED_FILES
 from engine.core.english import abridged_list, counted, file_size
 from engine.core.errors import InvalidDocument, Problem
 from engine.files.code_archive import LOCK, CodeArchive
@@ -34,7 +42,7 @@ def pack_folders(client: ApiClient, entries: Sequence[FileDocument], *, dry_run:
     """
     for folder, jobs in jobs_by_lock(entries):
         with TemporaryFile() as archive:
-            packed = _pack(client, folder, jobs, archive)
+            packed = _pack(client, folder, jobs, archive, document_files(entries))
             outdated = (job for job in jobs if not _has(client, job, packed.code.digest))
             namespaces = {reference(job.document).partition("/")[0] for job in outdated}
             for namespace in () if dry_run else sorted(namespaces):
@@ -55,11 +63,17 @@ def jobs_by_lock(entries: Sequence[FileDocument]) -> list[tuple[Path, list[FileD
 
 
 def _pack(
-    client: ApiClient, folder: Path, jobs: Sequence[FileDocument], archive: BinaryIO
+    client: ApiClient,
+    folder: Path,
+    jobs: Sequence[FileDocument],
+    archive: BinaryIO,
+    documents: Collection[Path],
 ) -> PackedCode:
     commands = [command for job in jobs for command in commands_in(job.document)]
     try:
-        packed = pack(folder, commands, archive, _locks(client, jobs), _announce_locking)
+        packed = pack(
+            folder, commands, archive, _locks(client, jobs), _announce_locking, documents=documents
+        )
     except InvalidDocument as error:
         raise InvalidDocument(
             replace(problem, field=f"{jobs[0].location}: {problem.field}")
@@ -70,7 +84,12 @@ def _pack(
 
 
 def pack_locally(
-    folder: Path, commands: Collection[str], target: Path, locks: Sequence[bytes] = ()
+    folder: Path,
+    commands: Collection[str],
+    target: Path,
+    locks: Sequence[bytes] = (),
+    *,
+    documents: Collection[Path] = (),
 ) -> None:
     """Pack a folder for a run on this machine. `locks` are preferred to those that it has.
 
@@ -81,7 +100,12 @@ def pack_locally(
     """
     with target.open("w+b") as archive:
         packed = pack(
-            folder, commands, archive, on_locking=_announce_locking, preferred_locks=locks
+            folder,
+            commands,
+            archive,
+            on_locking=_announce_locking,
+            documents=documents,
+            preferred_locks=locks,
         )
     _report(folder, packed)
     if b"[[packages]]" in packed.lock and not locks:
@@ -103,12 +127,19 @@ def save_folders(client: ApiClient, jobs: Sequence[dict[str, Any]], parent: Path
                 with TemporaryFile() as archive, TemporaryDirectory(dir=parent) as scratch:
                     archive.writelines(client.download(*_download_request(job)))
                     (unpacked := Path(scratch, "code")).mkdir()
-                    CodeArchive(archive).unpack(unpacked)
+                    _unpack(CodeArchive(archive), unpacked)
                     unpacked.rename(folder)
         except OSError as error:
             problem = Problem("--code", f"{folder} cannot be written: {error.strerror}")
             raise InvalidDocument([problem]) from None
         job["code"] = str(folder)
+
+
+def _unpack(archive: CodeArchive, folder: Path) -> None:
+    """Unpack code so that packing it again gives the same files, whatever Git ignores there."""
+    archive.unpack(folder)
+    (listing := folder / EXPORTED_FILES).parent.mkdir(exist_ok=True)
+    listing.write_text("".join(f"{name}\n" for name in archive.members), encoding="utf-8")
 
 
 def _path(job: Mapping[str, Any]) -> str:

@@ -22,12 +22,22 @@ class FileDocument(NamedTuple):
     """A document, and the file and position that it was read from.
 
     Attributes:
-        folder: the folder to which the document's paths are relative.
+        path: the file, if there is one.
     """
 
     document: dict[str, Any]
     location: str
-    folder: Path = Path()
+    path: Path | None = None
+
+    @property
+    def folder(self) -> Path:
+        """The folder to which the document's paths are relative."""
+        return self.path.parent if self.path else Path()
+
+
+def document_files(entries: Iterable[FileDocument]) -> set[Path]:
+    """Return the files that hold nothing but these documents. A pipeline's file is also code."""
+    return {entry.path for entry in entries if entry.path and entry.path.suffix != ".py"}
 
 
 def is_job(document: Mapping[str, Any]) -> bool:
@@ -70,7 +80,7 @@ def read_files(
                 raise InvalidDocument([Problem(location, reason, "leave out -n")])
             if "namespace" not in document and (home := home_namespace(document.get("kind", ""))):
                 document["namespace"] = home
-            entries.append(FileDocument(document, location, path.parent))
+            entries.append(FileDocument(document, location, path))
     return entries if kind in ("", "job") else _last_definitions(entries)
 
 

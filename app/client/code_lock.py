@@ -21,7 +21,8 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
-from app.client.code_files import decode_loosely
+from app.client.ignore_rules import decode_loosely
+from app.client.lock_credentials import credential_problem
 from engine.core.errors import InvalidDocument, Problem
 from engine.files.code_archive import IMPORT_PATH, LOCK
 from engine.files.names import name_problem
@@ -113,16 +114,22 @@ def lock_of(
     source, text, requirements, requires_python, _ = declaration
     hashed = [[source, text, requirements, requires_python], python]
     declared = hashlib.sha256(json.dumps(hashed).encode()).hexdigest()
-    previous = ""
+    declared_text, previous = "\n".join([text, *requirements]), ""
     for lock in earlier:
-        if f'declared = "{declared}"'.encode() in lock:
+        earlier_text = lock.decode(errors="replace")
+        is_current = f'declared = "{declared}"' in earlier_text
+        # Release 0.2.0 stored and saved locks with credentials.
+        if is_current and not credential_problem(parse_toml(earlier_text, LOCK), declared_text):
             return lock
-        previous = previous or lock.decode(errors="replace").partition(_OWN_TABLE)[0]
+        previous = previous or earlier_text.partition(_OWN_TABLE)[0]
     members = _member_folders(folder, declaration)
     if resolve:
-        return _with_settings(resolve(folder, declaration), declared, python, members)
-    on_start()
-    resolved = _resolve(folder, declaration, lowest, previous)
+        resolved = resolve(folder, declaration)
+    else:
+        on_start()
+        resolved = _resolve(folder, declaration, lowest, previous)
+    if problem := credential_problem(parse_toml(resolved, "the lock"), declared_text):
+        raise InvalidDocument([problem])
     return _with_settings(resolved, declared, python, members)
 
 

@@ -54,6 +54,7 @@ def pack(
     earlier_locks: Iterable[bytes] = (),
     on_locking: Callable[[], None] = lambda: None,
     *,
+    documents: Collection[Path] = (),
     resolve: Resolver | None = None,
     commit: str = "",
     preferred_locks: Iterable[bytes] = (),
@@ -62,12 +63,13 @@ def pack(
 
     `earlier_locks`, `on_locking` and `resolve` are for `lock_of`. If `commit` is given, the folder
     is an unchanged copy of that commit, and Git is not run in it. `preferred_locks` come before
-    the locks that the folder has, and `earlier_locks` after them.
+    the locks that the folder has, and `earlier_locks` after them. The files in `documents` are
+    being applied, and are left out.
 
     Raises:
         InvalidDocument: the folder cannot be packed.
     """
-    selection = select_files(folder)
+    selection = select_files(folder, documents, is_commit=bool(commit))
     names = {file.name for file in selection.files}
     for command in commands:
         _check_notebook(folder, names, command)

@@ -6,8 +6,7 @@ import re
 from fnmatch import fnmatchcase
 from typing import Final
 
-IGNORE_FILES: Final = (".gitignore", ".chronosignore")
-"""In this order, so that `.chronosignore` can bring back what Git ignores."""
+IGNORE_FILE: Final = ".chronosignore"
 NAME_BYTES_MAX: Final = 1_000
 PART_BYTES_MAX: Final = 255
 _UNPRINTABLE: Final = re.compile(r"[\x00-\x1f\x7f\ud800-\udfff]")

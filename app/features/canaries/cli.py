@@ -105,20 +105,18 @@ def start(
         request["after"] = after
     with connected(context) as client:
         if isinstance(request["changes"].get("code"), str):
-            folder = (
-                file.parent if file and request["changes"]["code"] == new.get("code") else Path()
-            )
-            request["changes"]["code"] = _packed_code(client, ref, request["changes"], folder)
+            source = file if file and request["changes"]["code"] == new.get("code") else None
+            request["changes"]["code"] = _packed_code(client, ref, request["changes"], source)
         job = client.jobs.start_canary(ref, request)
     show(job, output, [_canary_summary(job)])
 
 
-def _packed_code(client: ApiClient, ref: str, changes: Mapping[str, Any], folder: Path) -> Any:
+def _packed_code(client: ApiClient, ref: str, changes: Mapping[str, Any], file: Path | None) -> Any:
     """Upload the folder that a canary's changes name, with the lock for the job's commands."""
     job = client.jobs.read(ref)
     document = {name: job.get(name) for name in ("name", "namespace", "dispatch")}
     document |= {"changes": changes, "code": changes["code"]}
-    pack_code(client, [FileDocument(document, ref, folder)], dry_run=False)
+    pack_code(client, [FileDocument(document, ref, file)], dry_run=False)
     return document["code"]
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Final
 
@@ -13,9 +13,8 @@ from app.features.gitops.code_folders import outer_ignore_files
 from app.features.gitops.git import Git, TreeEntry
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
-from engine.files.names import IGNORE_FILES, name_problem, printable
+from engine.files.names import IGNORE_FILE, name_problem, printable
 
-_LFS_POINTER: Final = b"version https://git-lfs.github.com/spec/"
 _LINK_BYTES_MAX: Final = 4_096
 _ENTRIES_PER_PACKED_FILE: Final = 10
 """Bounds the empty files that are created before the ignore files are applied."""
@@ -42,8 +41,8 @@ class CodeCheckout:
         self._empty: dict[Path, TreeEntry] = {}
         self._written_bytes = 0
 
-    def write(self) -> None:
-        """Write the copy.
+    def write(self, documents: Collection[Path]) -> None:
+        """Write the copy, without the content of the files in `documents`.
 
         Raises:
             InvalidDocument: the folder cannot be packed.
@@ -64,9 +63,8 @@ class CodeCheckout:
             elif (self._root / entry.path).is_relative_to(self.folder):
                 links.append(entry)
         self._create_links(links)
-        rules = [path for name in IGNORE_FILES for path in self._root.rglob(name)]
-        self._fill([*rules, *self.folder.glob(SAVED_LOCKS)])
-        self._fill(file.path for file in select_files(self.folder).files)
+        self._fill([*self._root.rglob(IGNORE_FILE), *self.folder.glob(SAVED_LOCKS)])
+        self._fill(file.path for file in select_files(self.folder, documents, is_commit=True).files)
         requirement_files(self.folder / "requirements.txt", self._provide_requirements)
 
     def _leave_out(self, entry: TreeEntry, reason: str) -> None:
@@ -102,9 +100,6 @@ class CodeCheckout:
         if self._written_bytes > 2 * limits.CODE_SIZE.maximum:  # with locks and ignore files
             raise _refusal(f"the folder {limits.CODE_SIZE.reason}", limits.CODE_SIZE.hint)
         for name, content in self._git.contents({entry.path: entry.hash for entry in entries}):
-            if content.startswith(_LFS_POINTER):
-                reason = f"{name} is stored in Git LFS, which Git sync does not read"
-                raise _refusal(reason, "commit the file itself, or list it in .chronosignore")
             (self._root / name).write_bytes(content)
 
     def _provide_requirements(self, path: Path) -> bool:

@@ -10,12 +10,12 @@ from pathlib import PurePosixPath
 from app.features.gitops.documents import TEMPLATE
 from app.features.gitops.git import Git
 from app.features.gitops.messages import CodeFolder, RepositoryEntry
-from engine.files.names import IGNORE_FILES, name_problem
+from engine.files.names import IGNORE_FILE, name_problem
 
 
 def outer_ignore_files(path: str) -> list[str]:
-    """Return the paths of the ignore files that may apply to a folder from above."""
-    return [str(parent / name) for parent in PurePosixPath(path).parents for name in IGNORE_FILES]
+    """Return the paths of the `.chronosignore` files that may apply to a folder from above."""
+    return [str(parent / IGNORE_FILE) for parent in PurePosixPath(path).parents]
 
 
 def is_within(path: str, folders: Collection[str]) -> bool:

@@ -81,7 +81,9 @@ class CodePacker:
         documents = {source.key: source.document for source in sources}
         scratch = mkdtemp(prefix=_SCRATCH, dir=self._folder)
         try:
-            request = PackRequest(self._checkout, plan.commit, folder, documents, scratch)
+            request = PackRequest(
+                self._checkout, plan.commit, folder, documents, scratch, plan.document_files
+            )
             async for batch in worker.request(request):
                 for packed in batch:
                     await self._accept(plan, folder, packed)

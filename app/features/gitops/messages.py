@@ -67,13 +67,17 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
 
 
 class PackRequest(msgspec.Struct, frozen=True):
-    """Request to pack a fetched folder for some job documents, by key. `scratch` is empty."""
+    """Request to pack a fetched folder for some job documents, by key.
+
+    `scratch` is empty. `document_files` are the paths of the files that the sync applies.
+    """
 
     checkout: Checkout
     commit: str
     folder: CodeFolder
     documents: dict[str, dict[str, Any]]
     scratch: str
+    document_files: list[str]
 
 
 class PackedJobs(msgspec.Struct, frozen=True):

@@ -17,11 +17,12 @@ from engine.core.errors import InvalidDocument, Problem
 def pack_folder(folder: Path, request: PackRequest) -> Iterator[PackedJobs]:
     """Yield an archive or a problem for each group of jobs that get the same lock."""
     root = Path(request.scratch, "checkout").resolve()
+    documents = [root / path for path in request.document_files]
     try:
         root.mkdir()
         with open_repository(folder, request.checkout) as git:
             checkout = CodeCheckout(git, request.folder.tree, root, request.folder.path)
-            checkout.write()
+            checkout.write(documents)
     except Exception as error:  # whatever a folder holds, the other folders are still packed
         yield _failure([*request.documents], error, root)
         return
@@ -34,7 +35,12 @@ def pack_folder(folder: Path, request: PackRequest) -> Iterator[PackedJobs]:
         try:
             with path.open("w+b") as archive:
                 packed = pack(
-                    checkout.folder, commands, archive, resolve=convert_lock, commit=request.commit
+                    checkout.folder,
+                    commands,
+                    archive,
+                    documents=documents,
+                    resolve=convert_lock,
+                    commit=request.commit,
                 )
         except Exception as error:  # such as for a value of the wrong type in pyproject.toml
             yield _failure(keys, error, root)

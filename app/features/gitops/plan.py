@@ -17,6 +17,7 @@ from app.features.gitops.digests import (
 from app.features.gitops.documents import KUBERNETES, SYMLINK, TEMPLATE
 from app.features.gitops.messages import CodeFolder, RepositoryEntry
 from app.features.gitops.sync_warnings import WARNINGS_MAX, stored_warnings
+from app.formats.pipeline_source import PIPELINE_SUFFIX
 from app.writes.references import unmatched_selectors
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document_keys import JOB, document_key
@@ -91,6 +92,12 @@ class Plan:
     ignored: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     hides_removal: bool = False
+
+    @property
+    def document_files(self) -> list[str]:
+        """The files that define resources or templates. A pipeline's file is code instead."""
+        paths = {*self.paths.values(), *(source.path for source in self.templates.values())}
+        return sorted(path for path in paths if not path.endswith(PIPELINE_SUFFIX))
 
     def warn(self, warning: Problem | str) -> None:
         if len(self.warnings) < WARNINGS_MAX:

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 import typer
 
 from app.cli.code import pack_locally
-from app.cli.documents import read_files
+from app.cli.documents import document_files, read_files
 from app.cli.run_inputs import inputs_of
 from app.cli.session import WRONG_USAGE, print_notice, refuse
 from app.cli.times import DATE
@@ -58,13 +58,14 @@ def _try_jobs(
 ) -> None:
     needed = (name for job in jobs for part in job.spec.parts for name in part.secrets)
     secrets, inputs = supplied_secrets(needed, secret_options), _chosen_inputs(jobs, assignments)
+    documents = document_files(job.entry for job in jobs)
     outputs: dict[str, Any] = {}
     for job in jobs:
         with TemporaryDirectory() as scratch:
             archive = None
             if folder := job.code_folder:
                 archive = Path(scratch, "code.tar")
-                pack_locally(folder, commands_in(job.entry.document), archive)
+                pack_locally(folder, commands_in(job.entry.document), archive, documents=documents)
             trial = JobTrial(job, day, root, archive, secrets)
             try:
                 trial.run(inputs, outputs)

@@ -338,7 +338,7 @@ def publish(
         namespace = namespace or written.get("namespace") or home_namespace() or None
         if isinstance(written.get("code"), str):
             located = written | {"kind": "template", "namespace": namespace}
-            pack_code(client, [FileDocument(located, str(file), file.parent)], dry_run=dry_run)
+            pack_code(client, [FileDocument(located, str(file), file)], dry_run=dry_run)
             text = write_yaml(written | {"code": located["code"]})
         data = publish_yaml(client, text, namespace, dry_run=dry_run)
     done = "would be published" if dry_run else "published"

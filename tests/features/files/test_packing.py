@@ -1,4 +1,4 @@
-"""Which files and packages of a folder become a job's code."""
+"""The limits and the locked packages of a job's code."""
 
 import io
 import json
@@ -18,7 +18,6 @@ from engine.files.code_archive import import_folders
 from engine.files.uv import find_uv
 from tests.kit.projects import package_index, write_files
 
-KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\n" + "b3BlbnNzaC1rZXk" * 4
 PROJECT = '[project]\nname = "sales"\nversion = "1"\ndependencies = ["tiny"]\n'
 OTHER_LOCK = """package = [{name = "tiny", version = "1.0"}, {name = "pytest", version = "8"}]"""
 INLINE = '# /// script\r\n# dependencies = ["tiny", "chronos-client"]\r\n# ///\r\n'
@@ -39,56 +38,6 @@ def index(tmp_path_factory, monkeypatch):
         for name in ("tiny", "httpx", "papermill", "ipykernel", "chronos_client"):
             index.publish(name, "1.0")
         yield index
-
-
-def test_ignore_files_apply_as_in_git(tmp_path):
-    write_files(
-        tmp_path,
-        {
-            ".git/HEAD": "",
-            ".gitignore": "*.csv\n/top.txt\nbuild/\n",
-            "job/.gitignore": "model.pkl\r\nold.pkl\r\n".encode("utf-16"),
-            "job/.chronosignore": "!model.pkl\nnotes/\n!\n",
-            "job/lib/.gitignore": "!seed.csv",
-        }
-        | dict.fromkeys(
-            ["job/a.csv", "job/old.pkl", "job/build/x", "job/notes/x", "job/__pycache__/x"], ""
-        )
-        | dict.fromkeys(["job/any-name/pyvenv.cfg", "job/any-name/bin/python"], "")
-        | dict.fromkeys(["job/top.txt", "job/model.pkl", "job/lib/seed.csv"], ""),
-    )
-    packed = [name for name in names(tmp_path / "job") if "ignore" not in name]
-    assert packed == ["lib/seed.csv", "model.pkl", "top.txt"]
-    assert select_files(tmp_path / "job").ignored == ["a.csv", "build/", "notes/", "old.pkl"]
-
-
-def test_secrets_and_links_out_of_the_folder_are_left_out_and_reported(tmp_path):
-    folder = tmp_path / "job"
-    secrets = {
-        ".env": "A=1",
-        "prod.env": "A=1",
-        ".netrc": "machine a login b password c",
-        ".streamlit/secrets.toml": "a = 1",
-        "id": KEY,
-        "account.json": KEY.replace("\n", "\\n"),
-    }
-    write_files(folder, secrets | {".env.example": "A=", "lib/a": "1", "../outside": "2"})
-    links = {"in": "lib", "out": "../outside", "lib/loop": "..", "env": ".env", "broken": "none"}
-    for name, target in links.items():
-        (folder / name).symlink_to(target)
-    os.mkfifo(folder / "pipe")
-    assert names(folder) == [".env.example", "in/a", "lib/a"]
-    left_out = {*secrets, *links, "in/loop", "pipe"} - {"in"}
-    assert select_files(folder).left_out.keys() == left_out
-
-
-def test_a_new_schedule_is_not_new_code(tmp_path):
-    digests = set()
-    for schedule in ("@daily", "@hourly"):
-        document = f"name: a\nschedule: '{schedule}'\ncode: .\ncommand: ls\n"
-        write_files(tmp_path, {"a.yaml": document, "dbt_project.yml": "name: sales"})
-        digests.add(pack(tmp_path, ["ls"], io.BytesIO()).code.digest)
-    assert (len(digests), names(tmp_path)) == (1, ["dbt_project.yml"])
 
 
 def test_a_folder_that_is_too_large_is_refused_without_reading_it(tmp_path):
@@ -147,6 +96,41 @@ def rendered(**env):
 def test_the_values_of_a_template_decide_what_is_locked(tmp_path, index, document, expected):
     write_files(tmp_path, {"my jobs/a.py": INLINE, "my jobs/a.ipynb": "{}", "plain.py": ""})
     assert [*locked(tmp_path, *template_commands(document))] == expected
+
+
+def wheel_url(index, login="", query=""):
+    return f"{index.url.replace('//', f'//{login}')}tiny/tiny-1.0-py3-none-any.whl{query}"
+
+
+@pytest.mark.parametrize(
+    "parts", [{"login": "ci:${TOKEN}@"}, {"login": "hunter2hunter2@"}, {"query": "?t=${TOKEN}"}]
+)
+def test_a_credential_in_a_url_never_reaches_the_lock(tmp_path, index, monkeypatch, parts):
+    monkeypatch.setenv("TOKEN", "hunter2hunter2")
+    write_files(tmp_path, {"requirements.txt": f"tiny @ {wheel_url(index, **parts)}"})
+    with pytest.raises(InvalidDocument, match="package tiny has a credential") as refusal:
+        pack(tmp_path, [], io.BytesIO())
+    assert "hunter2" not in str(refusal.value)
+
+
+def test_a_credential_of_the_index_never_reaches_the_lock(tmp_path, index, monkeypatch):
+    monkeypatch.setenv("UV_DEFAULT_INDEX", index.url.replace("//", "//ci:hunter2@"))
+    write_files(tmp_path, {"requirements.txt": "tiny"})
+    assert b"hunter2" not in pack(tmp_path, [], io.BytesIO()).lock
+
+
+def test_an_earlier_lock_with_a_credential_is_not_reused(tmp_path, index):
+    write_files(tmp_path, {"requirements.txt": "tiny"})
+    clean = lock_of(tmp_path, ["requirements.txt"], [])
+    earlier = clean.replace(b"http://", b"http://ci:hunter2@")
+    assert lock_of(tmp_path, ["requirements.txt"], [], [earlier]) == clean != earlier
+
+
+def test_a_projects_own_lock_with_a_credential_is_refused(tmp_path):
+    source = '{type = "git", url = "https://ci:hunter2@example.org/lib.git", commit-id = "0"}'
+    write_files(tmp_path, {"pylock.toml": f'[[packages]]\nname = "lib"\nvcs = {source}'})
+    with pytest.raises(InvalidDocument, match="package lib has a credential"):
+        pack(tmp_path, [], io.BytesIO())
 
 
 def test_a_new_package_leaves_the_others_at_their_versions(tmp_path, index):

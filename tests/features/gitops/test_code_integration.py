@@ -59,7 +59,7 @@ async def files(node, name):
 
 
 def digest_in_checkout(folder, command="sh main.sh"):
-    return pack(folder, [command], io.BytesIO()).code.digest
+    return pack(folder, [command], io.BytesIO(), documents=[folder / "a.yaml"]).code.digest
 
 
 def save_locks(path):
@@ -127,7 +127,7 @@ async def test_only_a_change_of_the_packed_files_makes_a_version(tmp_path, monke
         assert ".env is left out" in status["warnings"][0]
         code = stored(node, "a").spec.code
         assert (code.digest, code.commit) == (digest_in_checkout(forge.tree / "lib"), first)
-        assert [*await files(node, "a")] == [".chronosignore", "alias.sh", "main.sh"]
+        assert [*await files(node, "a")] == [".chronosignore", "a.csv", "alias.sh", "main.sh"]
 
         forge.commit({"lib/b.log": "more", "lib/.env": None})
         await node.now()
@@ -141,13 +141,14 @@ async def test_only_a_change_of_the_packed_files_makes_a_version(tmp_path, monke
         await node.now()
         assert (stored(node, "a").version, stored(node, "a").spec.code.commit) == (2, second)
         assert (await files(node, "a"))["main.sh"] == b"echo 2"
-        forge.commit({".gitignore": None})
+        forge.commit({".chronosignore": "*.csv"})
         await node.now()
-        assert "a.csv" in await files(node, "a")
+        assert "a.csv" not in await files(node, "a")
 
 
 async def test_a_projects_own_files_do_not_break_the_sync(tmp_path):
     own = {"chart.yaml": "a: {{ b }}: [", "model.yml": "kind: forest", "bad.json": "{'"}
+    own["countries.yaml"] = "- code: DE\n  name: Germany\n  template: de.html"
     own["cron.yaml"] = "apiVersion: v1\nkind: CronJob\nname: {{ a }}: [\nschedule: a\ncommand: b"
     async with synced_repository(tmp_path) as (forge, node):
         (forge.tree / "link.yaml").symlink_to("model.yml")
