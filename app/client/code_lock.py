@@ -26,7 +26,7 @@ from app.client.lock_credentials import credential_problem
 from engine.core.errors import InvalidDocument, Problem
 from engine.files.code_archive import IMPORT_PATH, LOCK
 from engine.files.names import name_problem
-from engine.files.uv import find_uv
+from engine.files.uv import find_uv, outage_in
 from engine.model.jobs.code import notebook_of
 from engine.model.jobs.job import TEMPLATE_TAG
 
@@ -422,6 +422,9 @@ def run_uv(folder: Path, *arguments: str, env: Mapping[str, str] | None = None) 
     except subprocess.TimeoutExpired:
         reason = f"its packages could not be locked within {LOCK_TIMEOUT_S} s"
         raise InvalidDocument([Problem("code", reason, "check the package index")]) from None
+    if done.returncode and (outage := outage_in(done.stderr)):
+        reason = f"the package index does not respond: {outage[:1_000]}"
+        raise InvalidDocument([Problem("code", reason, "check the connection, and apply again")])
     if done.returncode:
         message = " ".join((done.stderr.partition("error: ")[2] or done.stderr).split())
         reason = f"its packages cannot be locked: {message[:1_000]}"

@@ -12,7 +12,7 @@ from contextlib import suppress
 from enum import StrEnum
 from functools import reduce
 from pathlib import Path
-from typing import IO, Final, NamedTuple
+from typing import IO, Final, NamedTuple, TypeAlias
 
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData
@@ -26,6 +26,9 @@ CHUNK_BYTES: Final = 1 << 20
 PAGE_ENTRIES: Final = 50_000
 """The most entries that maintenance holds in memory."""
 _INCOMING: Final = "incoming"
+
+SaveContent: TypeAlias = Callable[[Iterable[bytes]], str]
+"""Stores content and returns its hash, or raises `OSError`."""
 
 
 class Area(StrEnum):
@@ -70,9 +73,11 @@ class ContentStore:
     """The code and files on one machine. Its methods block, raise `OSError`, and are thread-safe.
 
     Content is an ordinary, uncompressed file that never changes, so DuckDB can read it in place.
+    A node's store is durable: it flushes what it adds, because its copy counts toward a majority.
     """
 
-    def __init__(self, data_dir: Path, clock: Clock):
+    def __init__(self, data_dir: Path, clock: Clock, *, is_durable: bool = True):
+        self._is_durable = is_durable
         self._data_dir = data_dir
         self._clock = clock
         self._lock = threading.RLock()
@@ -170,15 +175,20 @@ class ContentStore:
     def _move_in(self, incoming: Path, content: ContentId) -> None:
         path = self.path(content)
         os.utime(incoming, ns=(self._clock.now_us() * 1000,) * 2)
-        if content.area is Area.CODE:  # it counts toward a majority
+        if self._is_durable:
             fsync_file(incoming)
         with self._lock:
             path.parent.mkdir(parents=True, exist_ok=True)
             if self._used is not None and not path.exists():
                 self._used = self._used.plus(file_space(incoming.stat().st_size))
             incoming.replace(path)
-        if content.area is Area.CODE:
+        if self._is_durable:
             fsync_file(path.parent)
+
+    def renew(self, content: ContentId) -> None:
+        """Mark content as new, so that it is not deleted before its next user is recorded."""
+        with self._lock:
+            os.utime(self.path(content), ns=(self._clock.now_us() * 1000,) * 2)
 
     def delete(self, entries: Iterable[Entry]) -> None:
         """Delete content, unless it has been stored again since it was listed."""

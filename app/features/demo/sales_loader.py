@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import date
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, Final
@@ -14,9 +15,10 @@ from app.features.demo.ownership import demo_job
 from app.features.demo.sales_code import NAME, NAMESPACE, SalesCode, sales_versions
 from app.features.demo.sales_records import night_runs
 from app.features.demo.sales_results import StepResult, run_pipeline
-from app.features.files.copier import ContentCopier
+from app.features.files.majority import MajorityCopier
 from app.writes.policies import add_warning
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, to_datetime
+from engine.core.errors import NotReady
 from engine.core.ids import Instant, sub_request_id
 from engine.files.store import Area, ContentId
 from engine.logs.store import LogId
@@ -109,7 +111,8 @@ class SalesLoader:
             )
         await self._record(job, later, results)
         if results:
-            await self._node.get(ContentCopier).spread(_contents_of(results), COPY_WAIT_S)
+            with suppress(NotReady):  # the other nodes then fetch them later
+                await self._node.get(MajorityCopier).spread(_contents_of(results), COPY_WAIT_S)
 
     async def _store_code(self, code: SalesCode) -> None:
         contents = self._node.dispatch.contents

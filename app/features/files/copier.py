@@ -8,16 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Sequence
-from contextlib import suppress
 from typing import Final
 
-import msgspec
 import structlog
 
+from app.features.files.majority import PATH, MajorityCopier
 from app.features.files.references import code_of_templates
 from app.node.context import NodeContext
-from app.node.peers import request_peer, stream_from_peer
+from app.node.peers import stream_from_peer
 from engine.core.errors import ChronosError, CorruptData, InvalidDocument, NotReady, Problem
 from engine.core.lazy_imports import httpx
 from engine.files.code_archive import open_archive
@@ -27,10 +25,8 @@ from engine.model.templates.template import SHARED
 
 log = structlog.get_logger(__name__)
 
-PATH: Final = "/internal/content"
 SILENCE_S: Final = 5.0
 """How long a node may be silent before the next one is tried."""
-COPY_S: Final = 900.0
 CODE_COPY_S: Final = 45.0
 _REMEDIES: Final = {
     Area.CODE: "apply the job again",
@@ -42,20 +38,12 @@ class ContentGone(ChronosError):
     """No node has some content any more."""
 
 
-class CopyRequest(msgspec.Struct, frozen=True):
-    """Asks a node to fetch content, preferably from the node `source`."""
-
-    source: str
-    contents: list[ContentId]
-
-
 class ContentCopier:
-    """Fetches content from other nodes, and has them fetch it. It works in any event loop."""
+    """Fetches content from other nodes. It works in any event loop."""
 
     def __init__(self, node: NodeContext):
         self._node = node
         self._store = node.dispatch.contents
-        self._requests: set[asyncio.Task[bool]] = set()
 
     async def fetch(self, content: ContentId, size: int | None = None, source: str = "") -> None:
         """Make sure that this node has some content.
@@ -95,40 +83,6 @@ class ContentCopier:
                 incoming.unlink(missing_ok=True)
         return True
 
-    async def spread(self, contents: Sequence[ContentId], wait_s: float) -> bool:
-        """Have all other nodes fetch content of this one. Return whether a majority has it in time.
-
-        The remaining nodes continue in the background.
-        """
-        node = self._node
-        address = node.config.cluster.raft.address
-        voters = node.replication.raft.membership.voters or {address}
-        missing = len(voters) // 2 + 1 - (address in voters)
-        votes = []
-        for member, url in node.peers.members():
-            task = asyncio.create_task(self._request_copy(url, contents))
-            self._requests.add(task)
-            task.add_done_callback(self._requests.discard)
-            if member.raft_address in voters:
-                votes.append(task)
-        with suppress(TimeoutError):
-            for vote in asyncio.as_completed(votes, timeout=wait_s) if missing > 0 else ():
-                if (missing := missing - await vote) == 0:
-                    break
-        return missing <= 0
-
-    async def _request_copy(self, url: str, contents: Sequence[ContentId]) -> bool:
-        body = msgspec.json.encode(CopyRequest(self._node.id, [*contents]))
-        try:
-            response = await request_peer(
-                url, self._node.peer_tokens, "POST", PATH, timeout_s=COPY_S, content=body
-            )
-            response.raise_for_status()
-        except httpx.HTTPError as error:
-            log.warning("content could not be copied", url=str(url), reason=str(error))
-            return False
-        return True
-
     async def store_code(self, code: Code, namespace: str, source_namespace: str) -> None:
         """Put code on a majority of the nodes. A job that moves takes its code along.
 
@@ -152,11 +106,11 @@ class ContentCopier:
             raise InvalidDocument([Problem("code", str(error), "pack it again")]) from None
         except OSError as error:
             raise NotReady(f"this node cannot store the job's code: {error}") from error
-        if not await self.spread([content], CODE_COPY_S):
-            raise NotReady(
-                "the job's code could not be copied to a majority of the nodes; finish any "
-                "upgrade, and check that they are up and have free space"
-            )
+        try:
+            await self._node.get(MajorityCopier).spread([content], CODE_COPY_S)
+        except NotReady as error:
+            hint = "check that they are up and have free space"
+            raise NotReady(f"the job's code {error}; {hint}") from None
 
     def _check_and_renew(self, source: ContentId, content: ContentId) -> None:
         """Check an archive, and store it anew so that it is not deleted as unused meanwhile."""

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from starlette.requests import Request
-from starlette.responses import Response
+from starlette.responses import PlainTextResponse, Response
 
 from app.api.deps import node_of
 from app.api.internal import internal_router, read_message
 from app.api.problems import invalid
-from app.features.files.copier import ContentCopier, ContentGone, CopyRequest
+from app.features.files.copier import ContentCopier
+from app.features.files.majority import CopyRequest
 from app.features.files.transfers import download
+from engine.core.errors import ChronosError
 from engine.files.store import Area, ContentId
 
 router = internal_router()
@@ -30,9 +32,11 @@ async def copy_content(request: Request) -> Response:
     wanted = await read_message(request, CopyRequest, "body", "send a source and contents")
     if not all(content.is_valid for content in wanted.contents):
         raise invalid("contents", "has an invalid namespace or hash")
+    node = node_of(request)
     try:
         for content in wanted.contents:
-            await node_of(request).get(ContentCopier).fetch(content, source=wanted.source)
-    except ContentGone:
-        return Response(status_code=404)
+            await node.get(ContentCopier).fetch(content, source=wanted.source)
+            node.dispatch.contents.renew(content)
+    except (ChronosError, OSError) as error:
+        return PlainTextResponse(str(error), status_code=409)
     return Response(status_code=204)

@@ -4,30 +4,33 @@ from __future__ import annotations
 
 import asyncio
 import shutil
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
 from msgspec import structs
 
 from app.features.files.copier import ContentCopier
+from app.features.files.majority import COPY_S, MajorityCopier
 from app.features.files.profiles import with_profiles
 from app.node.context import NodeContext
 from app.sdk import SDK_FOLDER
 from engine.core.errors import ChronosError, NotReady
-from engine.dispatch.commands.order import Order, UpstreamFile
+from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.work_area import WorkArea
-from engine.dispatch.commands.workspace import Workspaces
+from engine.dispatch.commands.workspace import Workspaces, unavailable
 from engine.dispatch.dispatcher import Request
 from engine.files.names import name_problem, printable
 from engine.files.store import Area, ContentId
-from engine.model.runs.report import AttemptReport, StoredFile
+from engine.model.runs.report import StoredFile
 from engine.model.runs.tables import table_format
 
-COPY_WAIT_S: Final = 2.0
-"""How long a result waits for its files to reach a majority. They are copied further after that."""
 HISTORY_WAIT_S: Final = 8.0
 NOT_UPGRADED: Final = "no files are stored until all nodes are upgraded"
+
+
+class TooFewCopies(ChronosError):
+    """An attempt's files have not reached a majority of the nodes."""
 
 
 class NodeFiles:
@@ -50,7 +53,7 @@ class NodeFiles:
         try:
             await self._copier.fetch(content)
         except ChronosError as error:
-            raise ChronosError(f"its code is missing: {error}; apply the job again") from error
+            raise unavailable("its code", error) from error
         return self._store.path(content)
 
     async def copy_upstream(self, order: Order, file: UpstreamFile, target: Path) -> None:
@@ -87,32 +90,47 @@ class NodeFiles:
             raise NotReady("the node's history is behind, so the upstream files are unknown")
         return upstream_files(node.view, node.history, request.execution, node.clock.now_us())
 
-    async def publish(self, namespace: str, report: AttemptReport) -> AttemptReport:
+    async def publish(self, order: Order, ran: Ran) -> Ran:
         if not self._node.view.rules().stores_files:
-            return report.with_files(()).with_warnings(NOT_UPGRADED)
-        files = [await self._confirmed(namespace, file) for file in report.files]
-        contents = {ContentId(Area.FILES, namespace, file.digest) for file in files if file.digest}
-        if contents:
-            await self._copier.spread(sorted(contents), COPY_WAIT_S)
-        report = report.with_files(files)
-        if any(table_format(file.name) for file in files):
-            return await asyncio.to_thread(with_profiles, self._node, namespace, report)
-        return report
-
-    async def _confirmed(self, namespace: str, file: StoredFile) -> StoredFile:
-        """Return a reported file as it is if this node has it or can fetch it, or else withheld."""
-        # A profile becomes part of SQL, so only the node's own is accepted.
-        file = structs.replace(file, table=None, table_problem="")
-        if not file.digest:
-            return file
-        content = ContentId(Area.FILES, namespace, file.digest)
-        if name_problem(file.name) or not content.is_valid:
-            problem = "its worker reported an invalid name or hash"
-            return StoredFile(name=printable(file.name), size_bytes=0, problem=problem)
+            return structs.replace(ran, report=ran.report.with_files(())).unstored(NOT_UPGRADED)
+        namespace = order.namespace
+        report = ran.report.with_files(_checked(namespace, file) for file in ran.report.files)
+        ran = structs.replace(ran, report=report)
         try:
-            await self._copier.fetch(content, file.size_bytes)
-        except NotReady:
-            return file  # the node that received it may come back
-        except ChronosError:
-            return file.withheld("no node has received it")
+            # If the attempt has failed already, its worker need not wait for the nodes again.
+            await self.secure(contents_of(order, ran), 1.0 if ran.storage_error else COPY_S)
+        except ChronosError as error:
+            ran = ran if ran.storage_error else ran.unstored(str(error))
+        if any(table_format(file.name) for file in report.files):
+            report = await asyncio.to_thread(with_profiles, self._node, namespace, report)
+        return structs.replace(ran, report=report)
+
+    async def secure(self, sizes: Mapping[ContentId, int | None], wait_s: float = COPY_S) -> None:
+        """Wait until this node and a majority have some content, or raise `ChronosError`."""
+        try:
+            for content, size in sizes.items():  # another node may have received the upload
+                await self._copier.fetch(content, size)
+        except ChronosError as error:
+            raise unavailable("one of its files", error) from error
+        try:
+            if sizes:
+                await self._node.get(MajorityCopier).spread(sorted(sizes), wait_s)
+        except NotReady as error:
+            raise TooFewCopies(f"its files {error}; the node {self._node.id} has them") from None
+
+
+def contents_of(order: Order, ran: Ran) -> dict[ContentId, int | None]:
+    """Return the content that an attempt has stored, with its size if that is known."""
+    stored = (file for file in ran.report.files if file.digest)
+    return {ContentId(Area.FILES, order.namespace, file.digest): file.size_bytes for file in stored}
+
+
+def _checked(namespace: str, file: StoredFile) -> StoredFile:
+    """Return a reported file as it can be recorded."""
+    if not file.digest:
         return file
+    if name_problem(file.name) or not ContentId(Area.FILES, namespace, file.digest).is_valid:
+        problem = "its worker reported an invalid name or hash"
+        return StoredFile(name=printable(file.name), size_bytes=0, problem=problem)
+    # A profile becomes part of SQL, so only the node's own is accepted.
+    return structs.replace(file, table=None, table_problem="")

@@ -6,13 +6,26 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ResponseModel
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class ReceivedContent(ResponseModel):
     """How much of an upload a node has. The next piece starts there."""
 
     received_bytes: int
+
+
+class UploadedContent(ApiModel):
+    """The hashes of what a worker has uploaded for an attempt."""
+
+    files: list[Annotated[str, Field(pattern="^[0-9a-f]{64}$")]]
+
+
+class ContentCopies(ResponseModel):
+    """Whether a majority of the nodes has an attempt's content."""
+
+    problem: str | None
+    """Why it has not, which fails the attempt."""
 
 
 class ColumnProfile(ResponseModel):

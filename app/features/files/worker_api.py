@@ -8,12 +8,13 @@ from typing import Final
 from starlette.requests import Request
 from starlette.responses import Response
 
+from app.api.body import read_model
 from app.api.deps import actor_of, node_of
-from app.api.envelope import errors
+from app.api.envelope import errors, json_body
 from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, check
-from app.features.files.node_files import NOT_UPGRADED, NodeFiles
-from app.features.files.schemas import ReceivedContent
+from app.features.files.node_files import NOT_UPGRADED, NodeFiles, TooFewCopies
+from app.features.files.schemas import ContentCopies, ReceivedContent, UploadedContent
 from app.features.files.transfers import (
     DOWNLOAD,
     PIECE_BODY,
@@ -26,6 +27,7 @@ from app.features.files.transfers import (
 )
 from app.node.context import NodeContext
 from engine.core import limits
+from engine.core.errors import ChronosError, NotReady
 from engine.dispatch.commands.order import UpstreamFile
 from engine.dispatch.dispatcher import Request as Attempt
 from engine.files.store import Area, ContentId
@@ -118,3 +120,20 @@ async def upload_attempt_content(
         raise invalid("size", limits.RUN_FILES_SIZE.reason)
     content = ContentId(Area.FILES, held.job.namespace, digest)
     return answer(await receive_piece(request, content, execution_id, offset, size))
+
+
+@router.post("/copies", responses=errors(400, 404, 503), openapi_extra=json_body(UploadedContent))
+async def copy_attempt_content(
+    request: Request, name: str, execution_id: str, attempt: int
+) -> Reply[ContentCopies]:
+    """Wait until a majority of the nodes has what a worker has uploaded for an attempt."""
+    uploaded = await read_model(request, UploadedContent)
+    held = await _held_attempt(request, name, execution_id, attempt)
+    contents = [ContentId(Area.FILES, held.job.namespace, digest) for digest in uploaded.files]
+    try:
+        await node_of(request).get(NodeFiles).secure(dict.fromkeys(contents))
+    except TooFewCopies as error:
+        return answer({"problem": str(error)})
+    except ChronosError as error:  # the node that received the upload is gone
+        raise NotReady(f"{error}; upload the files again") from error
+    return answer({"problem": None})

@@ -15,8 +15,8 @@ from typing import Any, Final, NamedTuple
 from app.cli.session import print_notice
 from app.config.environment import terminal_variables, user_cache_dir
 from app.sdk import SDK_FOLDER
-from engine.core.clock import DAY_US, rfc3339
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import Instant, job_id, new_request_id, requested_execution_id
 from engine.dispatch.commands.environments import InstallationFailed
 from engine.dispatch.commands.launch import Mount, Refused, host_launch, own_account
@@ -77,7 +77,7 @@ def run_here(command: LocalCommand) -> LocalResult:
     with TemporaryDirectory(prefix="chronos-") as scratch:
         try:
             return asyncio.run(_Attempt(command, Path(scratch)).run())
-        except (Refused, OSError) as error:
+        except (Refused, NotReady, OSError) as error:
             raise InvalidDocument([Problem(command.name, f"cannot start: {error}")]) from None
 
 
@@ -111,18 +111,19 @@ class _Attempt:
             (values := self._scratch / "output").touch()
             status, output = _run_process(order, command, values)
             report = NO_REPORT.with_output_file(values.read_text("utf-8", "replace"))
-            report = await workspace.with_files(report, knows_secrets=True)
+            ran = await workspace.with_files(Ran(began=True, report=report), knows_secrets=True)
         finally:
             workspace.remove_soon()
             await asyncio.sleep(0)  # starts the removal, for which `asyncio.run` then waits
-        for file in report.files:
+        for file in ran.report.files:
             if file.digest:
                 (target := self._local.results / file.name).parent.mkdir(
                     parents=True, exist_ok=True
                 )
                 shutil.move(self._scratch / file.digest, target)
         ending = f"signal {-status}" if status < 0 else f"exit status {status}"
-        return LocalResult("" if status in command.success_codes else ending, output, report)
+        error = ran.storage_error if status in command.success_codes else ending
+        return LocalResult(error, output, ran.report)
 
 
 def _order_of(local: LocalCommand) -> Order:
@@ -141,7 +142,7 @@ def _order_of(local: LocalCommand) -> Order:
         namespace=local.namespace,
         name=local.name,
         scheduled_us=local.fire_us,
-        timeout_us=DAY_US,
+        timeout_us=0,  # the command has no timeout here, and an outage is reported at once
         options=options,
         secrets=dict(local.secrets),
         captures_output=local.captures_output,

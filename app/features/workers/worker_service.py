@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from typing import Final
 
 import structlog
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from app.features.workers.exchange import (
     CLAIM_MAX,
@@ -27,7 +27,7 @@ from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused
 from engine.core.clock import SECOND_US, Clock
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import ExecutionId
 from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, order_of
@@ -300,10 +300,12 @@ class WorkerService:
 
     def _unsendable(self, execution: Execution, error: ChronosError) -> AttemptResult:
         is_final = isinstance(error, Unsendable) and error.is_final
+        is_outage = isinstance(error, NotReady)  # which is no failure of the job
         return AttemptResult(
             execution_id=execution.id,
             attempt=execution.attempt,
-            outcome=AttemptOutcome.FAILED,
+            outcome=AttemptOutcome.LOST if is_outage else AttemptOutcome.FAILED,
+            is_unsent=is_outage or UNSET,
             started_us=execution.attempt_started_us,
             finished_us=max(execution.attempt_started_us, self._clock.now_us()),
             error=f"the command cannot be sent: {error}",
@@ -388,8 +390,8 @@ class WorkerService:
         # The worker's clock may report more time than has passed since the assignment.
         took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
         ran = ended.ran
-        if ran.report.files and (files := self._files()):
-            ran = structs.replace(ran, report=await files.publish(job.namespace, ran.report))
+        if ran.has_content and (files := self._files()):
+            ran = await files.publish(order, ran)
         result = result_of_run(request, order, order.command, ran, started_us, took_us)
         return await reported_result(self._view, request, result, self._logs)
 

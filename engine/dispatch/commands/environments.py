@@ -21,10 +21,11 @@ from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 from weakref import WeakValueDictionary
 
+from engine.core.errors import NotReady
 from engine.dispatch.commands.launch import PATH, Account, Mount, Refused, with_search_path
 from engine.dispatch.commands.order import Ran
 from engine.dispatch.commands.work_area import WorkArea, hand_over, remove_tree
-from engine.files.uv import find_uv
+from engine.files.uv import find_uv, outage_in
 from engine.logs.frames import Stream
 from engine.logs.writer import LogWriter
 from engine.model.runs.cause import CAUSE_CHARS_MAX
@@ -112,6 +113,7 @@ class Environments:
 
         Raises:
             InstallationFailed: uv has failed.
+            NotReady: the package index does not respond.
             Refused: uv is missing.
         """
         section = self._area.section("environments", account)
@@ -235,6 +237,8 @@ async def _install(
     mounts = environment.home._replace(is_writable=True), environment.tools
     for step in steps:
         ran = await run(step, mounts)
+        if ran.exit_status and (outage := outage_in(ran.output)):
+            raise NotReady(f"the package index does not respond: {outage[:CAUSE_CHARS_MAX]}")
         if ran.error or ran.timed_out or ran.exit_status != 0:
             raise InstallationFailed(ran)
 

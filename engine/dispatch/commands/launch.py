@@ -80,7 +80,8 @@ class Launch(NamedTuple):
     `environment` is its complete environment, and it receives `files` from `FIRST_FILE` upwards.
     The process joins a control group by writing its ID to `cgroup_file`, if that is set.
     `script_folder` is a temporary directory that is removed when the command ends, and
-    `output_file` is removed if Chronos has died by then.
+    `output_file` is removed if Chronos has died by then. The command's other processes may keep
+    running after one of `daemon_statuses`, and are awaited after one of `success_statuses`.
     """
 
     arguments: list[str]
@@ -92,6 +93,8 @@ class Launch(NamedTuple):
     cgroup_file: str = ""
     script_folder: str = ""
     output_file: str = ""
+    daemon_statuses: tuple[int, ...] = ()
+    success_statuses: tuple[int, ...] = ()
 
 
 def own_account() -> Account:
@@ -140,7 +143,12 @@ def host_launch(order: Order, command: Command, account: Account, output_file: s
     folder = command.directory or environment["HOME"]
     start = [SHELL, "-c", script, "chronos", folder]
     launch = Launch(
-        [*start, command.shell, "-c", command.script], environment, account, order.grace_s
+        [*start, command.shell, "-c", command.script],
+        environment,
+        account,
+        order.grace_s,
+        daemon_statuses=order.daemon_statuses,
+        success_statuses=tuple(command.success_codes),
     )
     if not (interpreter := interpreter_of(command)):
         return launch

@@ -61,6 +61,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     `dates` has the variables for the run's date and period. `code` is the hash of the job's code.
     `upstream` is None unless the command reads the files of earlier work.
     `cron_root` is set for a fire time of an adopted line, to the root directory of its machine.
+    `may_leave_processes` is set for a plain command, which may start a daemon as under cron.
+    `is_cron_line` is set for a command with `as_cron` and without retries.
     `written_command` is for the subject of a mail, because `options` have its guards marked.
     """
 
@@ -87,6 +89,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     upstream: tuple[UpstreamFile, ...] | None = None
     cron_root: str = ""
     written_command: str = ""
+    may_leave_processes: bool = True
+    is_cron_line: bool = False
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -101,6 +105,15 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     def can_outlive_worker(self) -> bool:
         """Whether the command can continue without its worker, which watches over a sandbox."""
         return self.options.get("mode") != "sandbox"
+
+    @property
+    def daemon_statuses(self) -> tuple[int, ...]:
+        """The exit statuses after which the command's other processes may keep running."""
+        if not self.may_leave_processes:
+            return ()
+        if self.is_cron_line:  # no retry follows, and its guards have statuses of their own
+            return tuple(range(256))
+        return tuple(self.options.get("success_codes", (0,)))
 
     @property
     def grace_s(self) -> float:
@@ -149,6 +162,7 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
         is_left_to_cron: whether the command was not started because cron runs its line.
         step_output: the encoded standard output, if the request asked for it.
         report: the log's size, the cause of a failure, and the values in `CHRONOS_OUTPUT`.
+        storage_error: why not all that the command has left is stored. That fails its attempt.
     """
 
     began: bool
@@ -167,6 +181,17 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     is_left_to_cron: bool = False
     step_output: str = ""
     report: AttemptReport = NO_REPORT
+    storage_error: str = ""
+
+    @property
+    def has_content(self) -> bool:
+        """Whether the command has left anything that the nodes must store."""
+        return bool(self.report.files)
+
+    def unstored(self, error: str) -> Ran:
+        """Return the result with a further reason why something is not stored."""
+        errors = filter(None, (self.storage_error, error))
+        return msgspec.structs.replace(self, storage_error="; ".join(errors))
 
     def has_failed_by_itself(self, command: Line) -> bool:
         """Return whether the command chose to fail, so that the cause is in its log."""
@@ -250,6 +275,8 @@ def order_of(request: Request) -> Order:
         tolerates_gaps=request.discards_output and not reads_body(spec),
         dates=_date_variables(request, options.get("env") or {}),
         code=spec.code.digest if spec.code else "",
+        may_leave_processes=not (spec.code or execution.part),
+        is_cron_line=as_cron and spec.retry_policy.max_attempts == 1,
         written_command=spec.target.options["run"] if "sendmail" in options else "",
     )
 

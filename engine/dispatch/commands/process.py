@@ -40,7 +40,8 @@ class Exit(NamedTuple):
     """How a command ended, as reported by the shim process that supervises it.
 
     `status` is the exit status, or the negated number of a signal. `reason` says why the shim
-    terminated the command, and `error` why it could not start it.
+    terminated the command, and `error` why it could not start it. `has_unfinished_work` is set if
+    the command succeeded, but its background processes had to be terminated.
     """
 
     status: int | None = None
@@ -50,6 +51,7 @@ class Exit(NamedTuple):
     error: str = ""
     has_survivors: bool = False
     is_shim_lost: bool = False
+    has_unfinished_work: bool = False
 
     @property
     def is_timeout(self) -> bool:
@@ -67,6 +69,11 @@ class Exit(NamedTuple):
         if self.has_survivors:
             return (
                 "some of the command's processes could not be terminated and may still be running"
+            )
+        if self.has_unfinished_work:
+            return (
+                "it exited while its background processes were at work, and they did not finish "
+                "in time; wait for them, or stop them before the end"
             )
         if self.is_shim_lost:
             return "terminated because the process that supervised it was killed"
@@ -321,4 +328,6 @@ def _spec(launch: Launch) -> dict[str, Any]:
         "output_file": launch.output_file,
         "is_sandbox": launch.is_sandbox,
         "cgroup_file": launch.cgroup_file,
+        "daemon_statuses": launch.daemon_statuses,
+        "success_statuses": launch.success_statuses,
     }

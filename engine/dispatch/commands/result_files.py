@@ -5,10 +5,9 @@ from __future__ import annotations
 import io
 import os
 import stat
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import islice
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import IO, Final, NamedTuple, TypeAlias
+from typing import IO, Final, NamedTuple
 
 import msgspec
 
@@ -16,13 +15,13 @@ from engine.core import limits
 from engine.dispatch.secrets.file_search import FileSearch, SecretFound
 from engine.dispatch.secrets.redactor import redact
 from engine.files.names import name_problem, printable
+from engine.files.store import SaveContent
 from engine.model.runs.report import StoredFile
 from engine.model.runs.stack import STACK_BYTES_MAX, STACK_FILE, Stack
 from engine.model.validation.texts import map_texts
 
-SaveContent: TypeAlias = Callable[[Iterable[bytes]], str]
-"""Stores content and returns its hash, or raises `OSError`."""
 HAS_SECRET: Final = "it contains one of the run's secrets"  # a message
+_OWN_FILES: Final = (STACK_FILE, ".chronos/value.json")
 _READ_FLAGS: Final = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK
 
 
@@ -42,17 +41,11 @@ def store_files(folder: Path, secrets: Sequence[str], save: SaveContent) -> Resu
     return _Collector(folder, secrets, save).collect()
 
 
-def within_count(files: list[StoredFile]) -> list[StoredFile]:
-    """Withhold the file beyond the limit of their number, which stands for all later ones."""
-    if len(files) > limits.RUN_FILES.maximum:
-        files[-1] = files[-1].withheld(f"it {limits.RUN_FILES.reason}, as do any later ones")
-    return files
-
-
 class FileSaver:
     """Applies the rules for one attempt's files, wherever they come from.
 
     Its checks raise `Withheld`. `stack` is the exception that one of the files has recorded.
+    `is_full` is set once a file was one too many, which stands for all later ones.
     """
 
     def __init__(self, secrets: Sequence[str], save: SaveContent):
@@ -60,7 +53,19 @@ class FileSaver:
         self._search = FileSearch(secrets)
         self._save = save
         self._bytes_left = limits.RUN_FILES_SIZE.maximum
+        self._files_left = limits.RUN_FILES.maximum
         self.stack: Stack | None = None
+
+    @property
+    def is_full(self) -> bool:
+        return self._files_left < 0
+
+    def count(self, path: str) -> None:
+        """Count a file toward the limit, unless Chronos has written it."""
+        if path not in _OWN_FILES:
+            self._files_left -= 1
+        if self.is_full:
+            raise Withheld(f"it {limits.RUN_FILES.reason}, as do any later ones; pack them")
 
     def check_name(self, path: str, *, is_link: bool) -> None:
         if problem := name_problem(path):
@@ -108,7 +113,11 @@ class _Collector:
         self._owner = folder.lstat().st_uid
 
     def collect(self) -> ResultFiles:
-        found = within_count([*islice(self._files(), limits.RUN_FILES.maximum + 1)])
+        found = []
+        for file in self._files():
+            found.append(file)
+            if self._saver.is_full:
+                break
         return ResultFiles(found, self._saver.stack)
 
     def _files(self) -> Iterator[StoredFile]:
@@ -125,6 +134,7 @@ class _Collector:
         try:
             status = os.stat(name, dir_fd=folder, follow_symlinks=False)
             size = status.st_size
+            self._saver.count(path)
             self._saver.check_name(path, is_link=stat.S_ISLNK(status.st_mode))
             with open(os.open(name, _READ_FLAGS, dir_fd=folder), "rb") as file:
                 self._check(os.fstat(file.fileno()))

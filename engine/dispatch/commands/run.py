@@ -313,7 +313,9 @@ class _Attempt:
         self, ran: Ran, report: AttemptReport, *, knows_secrets: bool = True
     ) -> Ran:
         if self._workspace:
-            report = await self._workspace.with_files(report, knows_secrets=knows_secrets)
+            ran = structs.replace(ran, report=report)
+            ran = await self._workspace.with_files(ran, knows_secrets=knows_secrets)
+            report = ran.report
         if self._has_gap and self.order.tolerates_gaps:
             report = report.with_warnings(_METRICS_WARNING)
         finds_cause = ran.has_failed_by_itself(self.command)

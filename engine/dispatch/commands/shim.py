@@ -36,6 +36,10 @@ GRACE_S = 3.0
 """The most that remains of a grace period once the owner has died, as its restart must wait."""
 GIVE_UP_S = 0.5
 """Time after SIGKILL until processes that the shim may not signal are reported as survivors."""
+BACKGROUND_WAIT_S = 30.0
+"""How long the background processes of a command may take to finish after its success."""
+LAST_OUTPUT_S = 0.5
+"""The same after its failure."""
 POLL_S = 0.05
 OWNER_POLL_S = 1.0
 FIRST_FILE = 40
@@ -185,13 +189,43 @@ class Shim:
             if not reason and time.monotonic() >= timeout_at:
                 reason = TIMEOUT
         is_cut_short = reason == SHUT_DOWN and self._status != 0  # it got the same signal
+        has_unfinished_work = False
         if self._status is not None and not is_cut_short:
-            if self._status >= 0:  # as with cron, its background processes keep running
+            if self._status in self._spec["daemon_statuses"] or not self._has_processes():
                 return {"status": self._status}
-            reason = ""  # it was killed, so any remaining children are unintended
+            if self._status in self._spec["success_statuses"]:
+                left_s = timeout_at - time.monotonic()
+                reason = self._wait_for_background(min(BACKGROUND_WAIT_S, left_s))
+                has_unfinished_work = not reason and self._has_background()
+            else:  # a process such as `tee` may still be writing the cause of the failure
+                self._wait_for_background(LAST_OUTPUT_S)
+                reason = ""
         is_interrupted = reason not in ("", TIMEOUT) and not self._is_cancelled
         has_survivors = not (self._interrupt() if is_interrupted else self._terminate())
-        return {"status": self._status, "reason": reason, "has_survivors": has_survivors}
+        return {
+            "status": self._status,
+            "reason": reason,
+            "has_survivors": has_survivors,
+            "has_unfinished_work": has_unfinished_work,
+        }
+
+    def _has_processes(self) -> bool:
+        """Return whether any of the command's processes is left after the first has ended."""
+        return self._reap() if self._is_subreaper else bool(descendants(os.getpid()))
+
+    def _has_background(self) -> bool:
+        """Return whether any of them is at work. One that has left the session is a daemon."""
+        tree = descendants(os.getpid()).values()
+        return any(stat.session == os.getpid() and not stat.is_zombie for stat in tree)
+
+    def _wait_for_background(self, seconds: float) -> str:
+        """Let background processes finish. Return why that was interrupted, or ""."""
+        give_up_at = time.monotonic() + seconds
+        while self._has_background() and time.monotonic() < give_up_at:
+            if reason := self._wait(POLL_S):
+                return reason
+            self._reap()
+        return ""
 
     def _start(self) -> None:
         """Start the command, or raise `OSError` or `ValueError`."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
+import socket
 import stat
 from contextlib import suppress
 from pathlib import Path
@@ -16,6 +17,9 @@ WORK_FOLDER: Final = "run-work"
 """Holds the work area in the data directory."""
 SHARED_FOLDER: Final = Path("/var/cache/chronos")
 """Holds the work areas for other users than Chronos's own, who cannot enter its data directory."""
+UNSTORED_MAX: Final = 5
+"""How many folders with unstored files a machine keeps for a job that fails again and again."""
+_UNSTORED: Final = "unstored"
 _TRAVERSABLE: Final = 0o711
 
 
@@ -41,11 +45,25 @@ class WorkArea:
                     folder.chmod(_TRAVERSABLE)
         return root / name
 
+    def keep_unstored(self, folder: Path, job_id: str, account: Account) -> Path:
+        """Move a folder whose files could not be stored to where it stays, and return its path."""
+        section = self.section(_UNSTORED, account)
+        earlier = sorted(section.glob(f"{job_id}@*"), key=lambda path: path.lstat().st_ctime_ns)
+        kept = folder.rename(section / f"{job_id}@{folder.name}")
+        for outdated in earlier[: -(UNSTORED_MAX - 1)]:
+            remove_tree(outdated)
+        return kept
+
     def remove_if_empty(self) -> None:
         """Leave nothing behind outside the data directory, unless environments are stored."""
         with suppress(OSError):
             for folder in (*self._shared.iterdir(), self._shared):
                 folder.rmdir()
+
+
+def place_of(folder: Path) -> str:
+    """Return the end of an error message that says where some unstored files are."""
+    return f"; the files are in {folder} on {socket.gethostname()}"
 
 
 def hand_over(path: Path, account: Account) -> None:

@@ -10,17 +10,19 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
-from typing import Final, NamedTuple, Protocol, TypeAlias
+from typing import Final, NamedTuple, Protocol, TypeAlias, TypeVar
 
 from msgspec import structs
 
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, NotReady
 from engine.dispatch.commands.environments import Environments
 from engine.dispatch.commands.launch import Account, Mount, Refused, own_account, with_search_path
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
-from engine.dispatch.commands.work_area import WorkArea, hand_over, remove_tree
+from engine.dispatch.commands.outages import despite_outages
+from engine.dispatch.commands.work_area import WorkArea, hand_over, place_of, remove_tree
 from engine.files.code_archive import import_folders
 from engine.files.names import name_problem
+from engine.files.store import SaveContent
 from engine.logs.writer import LogWriter
 from engine.model.jobs.code import notebook_of
 from engine.model.jobs.job import UPSTREAM_VARIABLE
@@ -34,11 +36,15 @@ _FOLDERS: Final = {FILES_VARIABLE: "files", UPSTREAM_VARIABLE: "upstream", CODE_
 _NO_FOLDER: Final = "/dev/null/files"
 """Makes every write fail. With an empty variable, a script would write to the root directory."""
 
+T = TypeVar("T")
 Installer: TypeAlias = Callable[[Order, Command, Sequence[Mount]], Awaitable[Ran]]
 
 
 class ContentSource(Protocol):
-    """Connects the commands of a node or a worker with the cluster's code and files."""
+    """Connects the commands of a node or a worker with the cluster's code and files.
+
+    Its coroutines raise `NotReady` if the content may be available later.
+    """
 
     async def code_archive(self, order: Order) -> Path:
         """Return the path of an order's packed code on this machine, or raise `ChronosError`."""
@@ -67,6 +73,7 @@ class Workspace:
     """
 
     def __init__(self, owner: Workspaces, order: Order, base: Path, account: Account):
+        self._area = owner.area
         self._environments = owner.environments
         self._source = owner.source
         self._order = order
@@ -85,10 +92,11 @@ class Workspace:
         folder = self._folder(variable)
         try:
             folder.mkdir(mode=0o700)
-        except FileExistsError:  # the attempt was assigned twice
+        except FileExistsError:  # the attempt was assigned twice, or has waited for an outage
             remove_tree(folder)
             folder.mkdir(mode=0o700)
-        self._variables.append(variable)
+        if variable not in self._variables:
+            self._variables.append(variable)
         return folder
 
     def open(self) -> None:
@@ -125,21 +133,28 @@ class Workspace:
                 log.notice("[installing the job's packages, which later runs reuse]")
             return await install(remaining(), installer, mounts)
 
+        def patiently(call: Callable[[], Awaitable[T]]) -> Awaitable[T]:
+            return despite_outages(call, deadline_s, log.notice)
+
         if order.upstream is not None:
-            await self._fetch_upstream([file for file in order.upstream if not file.is_absent])
+            await patiently(self._fetch_upstream)
         lock, shared = b"", list[Mount]()
         if order.code:
-            lock = await asyncio.to_thread(self._unpack, await self._source.code_archive(order))
+            archive = await patiently(partial(self._source.code_archive, order))
+            lock = await asyncio.to_thread(self._unpack, archive)
         if lock:
-            environment = await self._environments.provide(
-                lock, order.namespace, command, self._account, run_installer
+            environment = await patiently(
+                lambda: self._environments.provide(
+                    lock, order.namespace, command, self._account, run_installer
+                )
             )
             command, shared = environment.applied_to(command), [environment.home, environment.tools]
         return Prepared(
             remaining(), self._with_folders(command, lock), [*self._mounts().values(), *shared]
         )
 
-    async def _fetch_upstream(self, files: Sequence[UpstreamFile]) -> None:
+    async def _fetch_upstream(self) -> None:
+        files = [file for file in self._order.upstream or () if not file.is_absent]
         check_upstream(files)
         folder = self._create(UPSTREAM_VARIABLE)
         for file in files:
@@ -147,7 +162,7 @@ class Workspace:
             try:
                 await self._source.copy_upstream(self._order, file, folder / file.path)
             except ChronosError as error:
-                raise ChronosError(f"the upstream file {file.path} is missing: {error}") from error
+                raise unavailable(f"the upstream file {file.path}", error) from error
         for path in (*folder.rglob("*"), folder):
             hand_over(path, self._account)
 
@@ -180,30 +195,51 @@ class Workspace:
         update = {"env": env, "directory": command.directory or code, "run": run}
         return command.model_copy(update=update)
 
-    async def with_files(self, report: AttemptReport, *, knows_secrets: bool) -> AttemptReport:
-        """Store what the command has left, and return the report with those files."""
-        report = with_absent_upstream(report, self._order.upstream or ())
+    async def with_files(self, ran: Ran, *, knows_secrets: bool) -> Ran:
+        """Store what the command has left, and return its result with those files."""
+        report = with_absent_upstream(ran.report, self._order.upstream or ())
         if self.error:
-            return report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
-        if FILES_VARIABLE not in self._variables:
-            return report
-        folder = self._folder(FILES_VARIABLE)
-        try:
-            folder.rmdir()  # most commands leave nothing
-        except FileNotFoundError:
-            return report
-        except OSError:
-            from engine.dispatch.commands.result_files import store_files
+            report = report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
+        if report is not ran.report:
+            ran = structs.replace(ran, report=report)
+        if not self._has_results():
+            return ran
+        save = partial(self._source.save, self._order) if knows_secrets else _cannot_check
+        return await asyncio.to_thread(self._with_results, ran, save)
 
-            save = partial(self._source.save, self._order) if knows_secrets else _cannot_check
-            secrets = self._order.redacted_texts
-            try:
-                files, self.stack = await asyncio.to_thread(store_files, folder, secrets, save)
-                return report.with_files(files)
-            except OSError as error:
-                return report.with_warnings(f"{FILES_VARIABLE} cannot be read: {error.strerror}")
+    def _has_results(self) -> bool:
+        """Return whether `CHRONOS_FILES` has anything. Most commands leave nothing."""
+        if FILES_VARIABLE not in self._variables:
+            return False
+        try:
+            self._folder(FILES_VARIABLE).rmdir()
+        except FileNotFoundError:
+            pass
+        except OSError:
+            return True
         self._variables.remove(FILES_VARIABLE)
-        return report
+        return False
+
+    def _with_results(self, ran: Ran, save: SaveContent) -> Ran:
+        from engine.dispatch.commands.result_files import store_files
+
+        secrets = self._order.redacted_texts
+        try:
+            files, self.stack = store_files(self._folder(FILES_VARIABLE), secrets, save)
+        except OSError as error:
+            problem = f"{FILES_VARIABLE} cannot be read: {error.strerror}"
+        else:
+            ran = structs.replace(ran, report=ran.report.with_files(files))
+            problem = ran.report.withheld_text
+        return ran.unstored(problem + self._leave(FILES_VARIABLE)) if problem else ran
+
+    def _leave(self, variable: str) -> str:
+        """Keep a folder whose files are not stored, and return the words that say where it is."""
+        folder = self._folder(variable)
+        with suppress(OSError):  # on a full disk, it stays where it is until the next start
+            folder = self._area.keep_unstored(folder, self._order.job_id, self._account)
+        self._variables.remove(variable)
+        return place_of(folder)
 
     def remove_soon(self) -> None:
         """Delete the folders in the background, once the caller has recorded the result."""
@@ -263,9 +299,17 @@ def check_upstream(files: Iterable[UpstreamFile]) -> None:
             raise Refused(f"an upstream file cannot be written, because {problem}")
 
 
+def unavailable(subject: str, error: ChronosError) -> ChronosError:
+    """Return an error that names what could not be fetched, and still shows if waiting helps."""
+    if isinstance(error, NotReady):
+        return NotReady(f"{subject} is not available: {error}")
+    return ChronosError(f"{subject} is missing: {error}")
+
+
 def with_absent_upstream(report: AttemptReport, files: Iterable[UpstreamFile]) -> AttemptReport:
     """Return a report with a warning for each upstream folder that was left out."""
-    absent = (file for file in files if file.is_absent)
+    if not (absent := [file for file in files if file.is_absent]):
+        return report
     return report.with_warnings(
         *(f"{UPSTREAM_VARIABLE} lacks {file.path}, because {file.problem}" for file in absent)
     )

@@ -6,19 +6,22 @@ Commands that specify labels wait for a matching worker instead.
 from __future__ import annotations
 
 import signal
+import time
 from collections.abc import Callable, Collection
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, Protocol
 
 from msgspec import UNSET, structs
 
-from engine.core.clock import Clock
+from engine.core.clock import HOUR_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.dispatch.commands import CommandSettings, Order, Ran, order_of
 from engine.dispatch.commands.guards import CONDITION_STATUS, GUARD_STATUS
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.order import LeaseEnd, UpstreamFile
+from engine.dispatch.commands.outages import despite_outages
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.commands.workspace import ContentSource, Workspaces
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
@@ -35,7 +38,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
 from engine.model.runs.cause import cause_of_signal
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from engine.model.runs.report import NO_REPORT, AttemptReport
+from engine.model.runs.report import NO_REPORT
 from engine.model.runs.signals import killing_signal
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
@@ -44,8 +47,8 @@ from engine.model.workflows.step_output import unavailable
 _NO_COMMANDS: Final = CommandSettings()
 _TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
 
-STORING_FILES_US: Final = 600_000_000
-"""How long storing and profiling the largest files may take, after their command has ended."""
+STORING_FILES_US: Final = 2 * HOUR_US
+"""How long storing, copying and profiling the largest files may take after their command."""
 
 
 class ClusterFiles(ContentSource, Protocol):
@@ -66,8 +69,8 @@ class ClusterFiles(ContentSource, Protocol):
     async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
         """Return the files of the work before an attempt, or raise `ChronosError`."""
 
-    async def publish(self, namespace: str, report: AttemptReport) -> AttemptReport:
-        """Copy an attempt's files to the other nodes, and return the report to record."""
+    async def publish(self, order: Order, ran: Ran) -> Ran:
+        """Wait until a majority has an attempt's files, and return the result to record."""
 
     def workspaces(self) -> Workspaces:
         """Return new workspaces for the commands on this node."""
@@ -138,16 +141,16 @@ class CommandDispatcher(AsyncDispatcher):
         self, request: Request, order: Order, log: LogWriter, lease: LeaseEnd
     ) -> Ran:
         if self._files and request.job.spec.reads_upstream_files:
+            find = partial(self._files.upstream_of, request)
+            deadline_s = time.monotonic() + order.timeout_us / 1e6
             try:
-                order = structs.replace(order, upstream=await self._files.upstream_of(request))
+                upstream = await despite_outages(find, deadline_s, log.notice)
             except ChronosError as error:
+                log.close()
                 return Ran(began=False, error=f"the command could not be started: {error}")
+            order = structs.replace(order, upstream=upstream)
         ran = await self._runner.run(order, log, lease)
-        if self._files and ran.report.files:
-            ran = structs.replace(
-                ran, report=await self._files.publish(order.namespace, ran.report)
-            )
-        return ran
+        return await self._files.publish(order, ran) if self._files and ran.has_content else ran
 
 
 def result_of_run(
@@ -170,6 +173,11 @@ def result_of_run(
                 command = command.model_copy(update={"success_codes": (0, 1)})
     status = _status(ran)
     error = error_of(ran, command.success_codes, order.timeout_us)
+    if storage_error := ran.storage_error or ran.report.withheld_text:
+        if error:
+            ran = structs.replace(ran, report=ran.report.with_warnings(storage_error))
+        else:  # a retry would repeat work that is known to be done
+            error, ran = storage_error, structs.replace(ran, is_final=True)
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS
     if ran.is_lost:
         outcome = AttemptOutcome.LOST
@@ -196,6 +204,8 @@ def result_of_run(
         trace=_trace(request, command, ran, status, error, took_us),
         reached=ran.began,
         retry_after_us=None if ran.is_final else 0,
+        # Its exit status is 0, which would otherwise mean that nobody knows what it has done.
+        is_definite=True if error and error == storage_error else UNSET,
         report=UNSET if report == NO_REPORT else report,
     )
     if not order.captures_output:

@@ -18,16 +18,10 @@ from msgspec import structs
 
 from engine.core import limits
 from engine.dispatch.commands.output_file import READ_BYTES
-from engine.dispatch.commands.result_files import (
-    FileSaver,
-    ResultFiles,
-    SaveContent,
-    Withheld,
-    within_count,
-)
+from engine.dispatch.commands.result_files import FileSaver, ResultFiles, Withheld
 from engine.dispatch.remote.start_script import FILES, OUTPUT, PROBLEM, RESULTS, STDOUT
 from engine.dispatch.replies import Refusal
-from engine.files.store import CHUNK_BYTES
+from engine.files.store import CHUNK_BYTES, SaveContent
 from engine.model.runs.report import StoredFile
 
 _READ_LIMITS: Final = {
@@ -114,7 +108,7 @@ class _ArchiveReader:
                 raise ConnectionError(f"their archive is incomplete: {error}") from None
             except OSError as error:
                 raise Refusal(f"the node cannot store them: {error.strerror}") from None
-        files = sorted(within_count([*self._files.values()]), key=lambda file: file.name)
+        files = sorted(self._files.values(), key=lambda file: file.name)
         return Download(ResultFiles(files, self._saver.stack), self._texts)
 
     def _add(self, member: tarfile.TarInfo, content: IO[bytes] | None) -> None:
@@ -122,7 +116,7 @@ class _ArchiveReader:
         is_file = member.name.startswith(_FILES_PREFIX) and not member.isdir()
         if content and name in _READ_LIMITS:
             self._texts[name] = content.read(_READ_LIMITS[name])
-        elif is_file and len(self._files) <= limits.RUN_FILES.maximum:
+        elif is_file and not self._saver.is_full:
             path = member.name.removeprefix(_FILES_PREFIX)
             self._files[path] = self._file(path, member, content)
 
@@ -131,6 +125,7 @@ class _ArchiveReader:
         # An archive has the content of hard links only under the first of their names.
         first = self._files.get(member.linkname.removeprefix(_FILES_PREFIX))
         try:
+            saver.count(path)
             saver.check_name(path, is_link=member.issym() or (member.islnk() and not first))
             if member.islnk() and first:
                 return structs.replace(first, name=path)

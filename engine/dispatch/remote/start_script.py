@@ -13,8 +13,10 @@ from importlib.metadata import PackageNotFoundError, version
 from typing import Final
 
 from engine.dispatch.commands.launch import interpreter_of
+from engine.dispatch.commands.outages import WAIT_S_MAX
 from engine.dispatch.commands.workspace import CODE_VARIABLE, notebook_command
 from engine.files.code_archive import LOCK, import_folders
+from engine.files.uv import OUTAGE_PHRASES
 from engine.model.jobs.code import notebook_of
 from engine.model.jobs.job import UPSTREAM_VARIABLE
 from engine.model.runs.report import FILES_VARIABLE, OUTPUT_VARIABLE
@@ -30,6 +32,7 @@ FILES, OUTPUT, STDOUT, PROBLEM = "files", "output", "stdout", "problem"
 PID_FILE: Final = f"{ROOT}/{SCRATCH}/pid"
 OWN_FAILURE: Final = 125
 """The exit status of an attempt that fails before or after its command, as with `docker run`."""
+_INDEX_DELAY_S: Final = 15
 
 _HEAD: Final = f"""
 scratch={ROOT}/{SCRATCH} results={ROOT}/{RESULTS}
@@ -54,9 +57,18 @@ install_packages() {{
 image with uv, or one with pip that can reach a package index"
         export PATH="$PATH:$scratch/uv/bin"
     fi
-    uv venv --quiet --no-project {python} venv &&
-        uv pip sync --quiet --allow-empty-requirements --python venv {lock} ||
+    waits=0
+    until message=$({{ rm -rf venv; uv venv --quiet --no-project {python} venv &&
+        uv pip sync --quiet --allow-empty-requirements --python venv {lock}; }} 2>&1); do
+        case $waits:$message in
+            {waits_max}:* | *certificate*) ;;
+            {outage})
+                [ $waits = 0 ] && echo "[waiting for the package index]" && echo "$message"
+                waits=$((waits + 1)) && sleep {delay_s} && continue ;;
+        esac
+        echo "$message"
         fail "its packages could not be installed; the log has the message of uv"
+    done
     export VIRTUAL_ENV="$scratch/venv" UV_PROJECT_ENVIRONMENT="$scratch/venv" UV_NO_SYNC=1
     export PATH="$scratch/venv/bin:$PATH"
 }}
@@ -150,7 +162,12 @@ def _packages(lock: bytes) -> str:
         return _NAME_PYTHON
     python = ["--python", str(settings["python"])] if settings.get("python") else []
     return _INSTALL.format(
-        uv=shlex.quote(_uv_requirement()), python=shlex.join(python), lock=f"{ROOT}/{CODE}/{LOCK}"
+        uv=shlex.quote(_uv_requirement()),
+        python=shlex.join(python),
+        lock=f"{ROOT}/{CODE}/{LOCK}",
+        outage=" | ".join(f"*{shlex.quote(phrase)}*" for phrase in OUTAGE_PHRASES),
+        delay_s=_INDEX_DELAY_S,
+        waits_max=round(WAIT_S_MAX / _INDEX_DELAY_S),
     )
 
 

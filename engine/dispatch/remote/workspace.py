@@ -18,10 +18,10 @@ from msgspec import structs
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError, NotReady
 from engine.dispatch.commands.launch import Refused
-from engine.dispatch.commands.order import UpstreamFile, order_of
+from engine.dispatch.commands.order import Ran, UpstreamFile, order_of
 from engine.dispatch.commands.output_file import with_output_file
 from engine.dispatch.commands.stdout import StdoutBuffer
-from engine.dispatch.commands.workspace import check_upstream, with_absent_upstream
+from engine.dispatch.commands.workspace import check_upstream, unavailable, with_absent_upstream
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.command import ClusterFiles
 from engine.dispatch.remote import start_script as layout
@@ -44,6 +44,7 @@ class Results(msgspec.Struct, frozen=True, kw_only=True):
     stack: Stack | None = None
     step_output: str = ""
     problem: str = ""
+    storage_error: str = ""
 
 
 class RemoteWorkspace:
@@ -97,7 +98,7 @@ class RemoteWorkspace:
             try:
                 parts[file.path] = FilePart(await self._files.upstream_path(file), file.size_bytes)
             except ChronosError as error:
-                raise ChronosError(f"the upstream file {file.path} is missing: {error}") from error
+                raise unavailable(f"the upstream file {file.path}", error) from error
         return parts
 
     def _fill(self, upload: Upload, code: Path | None, upstream: dict[str, FilePart]) -> None:
@@ -136,15 +137,22 @@ class RemoteWorkspace:
         stdout = StdoutBuffer(secret for secret in secrets if secret not in visible)
         stdout.add(texts.get(layout.STDOUT, b""))
         problem = redact(texts.get(layout.PROBLEM, b"").decode(errors="replace"), secrets)
-        self.results = Results(
-            report=await self._publish(report.with_files(stored.files)),
+        results = Results(
+            report=report.with_files(stored.files),
             stack=stored.stack,
             step_output=stdout.step_output() if self._order.captures_output else "",
             problem=" ".join(problem.split())[:PROBLEM_CHARS_MAX],
         )
+        self.results = await self._published(results)
 
-    async def _publish(self, report: AttemptReport) -> AttemptReport:
-        return await self._files.publish(self._order.namespace, report) if report.files else report
+    async def _published(self, results: Results) -> Results:
+        """Return results once a majority has their files, or else with the reason."""
+        ran = Ran(began=True, report=results.report, storage_error=results.storage_error)
+        if not ran.has_content:
+            return results
+        ran = await self._files.publish(self._order, ran)
+        storage_error = ran.storage_error or ran.report.withheld_text
+        return structs.replace(results, report=ran.report, storage_error=storage_error)
 
     async def receipt(self, work_name: str) -> str:
         """Return the results in a form that the server can hold, but neither read nor forge."""
@@ -159,21 +167,16 @@ class RemoteWorkspace:
             text = await self._files.unseal(receipt, work_name)
         except (ChronosError, ValueError):
             raise Refusal("the pod has ended without a valid record of them") from None
-        results = msgspec.json.decode(text, type=Results)
-        report = await self._publish(results.report)
-        if any(
-            now.digest != then.digest
-            for now, then in zip(report.files, results.report.files, strict=True)
-        ):
-            raise Refusal("an earlier leader fetched them, but no node has them any more")
-        self.results = structs.replace(results, report=report)
+        self.results = await self._published(msgspec.json.decode(text, type=Results))
 
     def checked(self, reply: Reply) -> Reply:
         """Return the reply of a command that has succeeded, or raise `Refusal` without results."""
-        if self.results is None:
-            reason = f"the command succeeded, but its files could not be fetched: {self.error}"
+        if self.results is None or self.results.storage_error:
+            unfetched = f"its files could not be fetched: {self.error}"
+            problem = self.results.storage_error if self.results else unfetched
             reply = reply._replace(status_code=layout.OWN_FAILURE)
             # A retry would repeat work that is known to be done.
+            reason = f"the command succeeded, but {problem}"
             raise Refusal(reason, reply, is_doubtful=True, is_final=True)
         self.check_started(reply)
         return reply._replace(output=self.results.step_output)
@@ -189,7 +192,7 @@ class RemoteWorkspace:
             lost = [f"its files could not be fetched: {self.error}"] if self.error else []
             return report.with_warnings(*lost)
         merged = structs.replace(self.results.report, peak_memory_bytes=report.peak_memory_bytes)
-        return merged.with_warnings(*report.warnings)
+        return merged.with_warnings(*report.warnings, *filter(None, [self.results.storage_error]))
 
 
 def _add_code(upload: Upload, path: Path) -> bytes:

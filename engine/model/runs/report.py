@@ -77,12 +77,16 @@ class AttemptReport(Value, frozen=True, kw_only=True):
     files: tuple[StoredFile, ...] = ()
 
     def with_files(self, files: Iterable[StoredFile]) -> AttemptReport:
-        """Return a copy with other files, and a warning for each one that was withheld."""
-        report = structs.replace(self, files=tuple(files))
-        withheld = (file for file in report.files if file.problem)
-        return report.with_warnings(
-            *(f"the file {file.name} was not stored, because {file.problem}" for file in withheld)
-        )
+        return structs.replace(self, files=tuple(files))
+
+    @property
+    def withheld_text(self) -> str:
+        """The words that name the first withheld file and its problem, or "" if all are stored."""
+        withheld = [file for file in self.files if file.problem]
+        if not withheld:
+            return ""
+        others = f" (and {len(withheld) - 1:,} more)" if len(withheld) > 1 else ""
+        return f"the file {withheld[0].name}{others} was not stored, because {withheld[0].problem}"
 
     def with_warnings(self, *warnings: str) -> AttemptReport:
         """Return a copy with further warnings. Those beyond `WARNINGS_MAX` become one."""

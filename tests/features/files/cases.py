@@ -5,7 +5,8 @@ import hashlib
 from tests.kit.routes.requests import Case
 
 DIGEST = hashlib.sha256(b"a").hexdigest()
-CONTENT = f"workers/$worker/attempts/$run/1/content/{DIGEST}"
+ATTEMPT = "workers/$worker/attempts/$run/1"
+CONTENT = f"{ATTEMPT}/content/{DIGEST}"
 
 CASES = {
     "list_run_files": Case("executions/$run/files"),
@@ -19,5 +20,6 @@ CASES = {
     "download_code": Case("jobs/$job/code/download", status=404),
     "read_code_changes": Case("jobs/$job/code/changes?from_version=1"),
     "download_attempt_content": Case(CONTENT, status=404),
+    "copy_attempt_content": Case(f"{ATTEMPT}/copies", {"files": []}, status=404),
     "upload_attempt_content": Case(f"{CONTENT}?size=1", b"a", status=404),
 }

@@ -44,6 +44,7 @@ class Denied(ChronosError):
         super().__init__(message)
         self.code = code
         self.field = field
+        self.is_temporary = False
 
 
 class ClusterClient:
@@ -144,9 +145,8 @@ class ClusterClient:
                     self._was_accepted = True
                     return data
                 denied = _denial(response)
-                is_temporary = response.is_server_error or response.status_code in PASSING
                 # A proxy's own error means a wrong URL only if the worker has never got through.
-                if not is_temporary and (denied.code or not self._was_accepted):
+                if not denied.is_temporary and (denied.code or not self._was_accepted):
                     denials.append(denied)
                 reason = str(denied)
             except (
@@ -230,6 +230,12 @@ class ClusterClient:
 
 
 def _denial(response: httpx.Response) -> Denied:
+    denied = _read_denial(response)
+    denied.is_temporary = response.is_server_error or response.status_code in PASSING
+    return denied
+
+
+def _read_denial(response: httpx.Response) -> Denied:
     with suppress(LookupError, TypeError):  # a gateway's error may have other details
         if isinstance(error := refused(response), ApiError):
             field = error.details[0]["field"] if error.details else ""

@@ -75,7 +75,7 @@ The cluster postpones the reassignment of a command that has a longer grace peri
 _NAME_CONFLICT_FIELDS: Final = ("session", "name")
 """The fields that a rejection names when another process has the worker's name."""
 PUBLISHING_FILES_S: Final = 60.0
-"""How long a node may take to copy and profile the files of one result."""
+"""How long a node may take to profile the files of one result."""
 LAST_REQUEST_S: Final = 2.0
 """How long a request may delay a stop, and with it the next worker."""
 CATCH_UP_S: Final = 5.0
@@ -553,7 +553,7 @@ class WorkerProgram:
         results = self._journal.undelivered(REPORT_MAX)
         if self._transfers and not (results := await self._transfers.uploaded(results)):
             return
-        with_files = sum(1 for result in results if result.ran.report.files)
+        with_files = sum(1 for result in results if result.ran.has_content)
         response = await self._link.call(
             "POST",
             f"{self._path}/report",

@@ -94,6 +94,12 @@ def test_files_beyond_the_limits_are_withheld(tmp_path):
     assert limits.RUN_FILES.amount in withheld["1000"]
 
 
+def test_the_value_of_a_step_does_not_count_toward_the_limit(tmp_path):
+    write_files(tmp_path, {f"{number:04}": "" for number in range(limits.RUN_FILES.maximum)})
+    write_files(tmp_path, {".chronos/value.json": "1"})
+    assert not any(problems(tmp_path).values())
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file to another user")
 def test_another_users_private_file_is_withheld(tmp_path):
     for name, mode in (("private", 0o600), ("public", 0o644)):

@@ -303,6 +303,40 @@ def _is_running(file: Path) -> bool:
     return status.rpartition(")")[2].split()[0] != "Z"
 
 
+async def run_step(line, **how):
+    step = structs.replace(order(line, **how), may_leave_processes=False)
+    return await run(step, ALL, WatchedLog())
+
+
+@pytest.mark.parametrize("start", ["sleep 60", "setsid sleep 60"])
+async def test_a_failed_command_leaves_no_process(tmp_path, start):
+    result = await run_line(f"{start} & echo $! > {tmp_path}/pid; exit 1")
+    assert (result.exit_status, result.error) == (1, "")
+    assert not _is_running(tmp_path / "pid")
+
+
+async def test_the_last_output_of_a_failed_command_passes_through_its_filter():
+    result = await run_line("exec > >(sleep 0.1; cat); echo cause; exit 1", shell="/bin/bash")
+    assert result.output == "cause\n"
+
+
+async def test_a_step_ends_when_its_background_work_has(tmp_path):
+    result = await run_step(f"(sleep 0.7; touch {tmp_path}/loaded) &")
+    assert (result.exit_status, result.error, os.listdir(tmp_path)) == (0, "", ["loaded"])
+
+
+async def test_a_step_fails_if_its_background_work_is_cut_short(tmp_path):
+    result = await run_step(f"sleep 60 & echo $! > {tmp_path}/pid", timeout_s=0.5)
+    assert "background processes" in result.error
+    assert not _is_running(tmp_path / "pid")
+
+
+async def test_the_daemon_of_a_step_is_terminated(tmp_path):
+    result = await run_step(f"setsid sleep 60 & echo $! > {tmp_path}/pid")
+    assert (result.exit_status, result.error) == (0, "")
+    assert not _is_running(tmp_path / "pid")
+
+
 async def test_a_background_process_is_neither_awaited_nor_killed(
     tmp_path: Path,
 ) -> None:
