@@ -28,6 +28,7 @@ from app.console.compressed_files import (  # noqa: E402  # as above
     CompressedFiles,
     compress_first_files,
 )
+from app.console.content_policy import ContentPolicy  # noqa: E402  # as above
 from app.console.early_start import EarlyStart  # noqa: E402  # as above
 from app.console.embedded import EmbeddedNode, print_notice  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
@@ -97,6 +98,7 @@ app = st.App(
     lifespan=lifespan,
     middleware=[
         Middleware(RequestGuard, policy=ConsolePolicy(), render=logged_response),
+        Middleware(ContentPolicy),
         Middleware(EarlyStart),
         Middleware(CompressedFiles),
     ],

@@ -1,6 +1,8 @@
 """Browser tests of a run's results, and of their isolation from the console."""
 
 import json
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 from playwright.sync_api import expect
@@ -68,6 +70,68 @@ def test_a_stored_script_runs_but_cannot_reach_the_console(project, console, pag
     page.evaluate(f"() => {{ {PROBE} }}")
     found = json.loads(page.locator("body[data-found]").first.get_attribute("data-found"))
     assert set(found.values()) == {console, "allowed"}
+
+
+@pytest.fixture
+def other_site():
+    """A server that lists the paths of the requests that it receives."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.server.paths.append(self.path)
+            self.send_error(404)
+
+        do_POST = do_GET  # noqa: N815  # the name that http.server looks for
+
+        def log_message(self, *_):
+            pass
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.paths, server.url = [], f"http://127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        yield server
+        server.shutdown()
+
+
+def results_that_load(url):
+    markdown = f"![inline]({url}/inline.png?rows=42) ![named][a]\n\n[a]: {url}/named.png"
+    html = f"""
+        <link rel="stylesheet" href="{url}/style.css"><link rel="prefetch" href="{url}/prefetch">
+        <img src="{url}/image.png"><iframe src="{url}/frame"></iframe><video src="{url}/video">
+        </video><p style="background: url({url}/background.png)">A page</p>
+        <script src="{url}/script.js"></script>
+        <script>fetch("{url}/fetch"); navigator.sendBeacon("{url}/beacon")</script>"""
+    svg = f'<svg xmlns="http://www.w3.org/2000/svg"><image href="{url}/drawn.png"/></svg>'
+    logo = {"source": f"{url}/logo.png", "sizex": 1, "sizey": 1}
+    figure = {"data": [{"type": "bar", "y": [1]}], "layout": {"images": [logo], "title": "Bars"}}
+    shapes = {"type": "choropleth", "geojson": f"{url}/shapes.json", "locations": ["a"], "z": [1]}
+    return {
+        "notes.md": markdown,
+        "page.html": html,
+        "moved.html": f'<meta http-equiv="refresh" content="0; url={url}/refresh">',
+        "left.html": f'<script>location = "{url}/navigation"</script>',
+        "drawing.svg": svg,
+        "figure.json": json.dumps(figure),
+        "map.json": json.dumps({"data": [shapes], "layout": {"geo": {"visible": False}}}),
+        "report.ipynb": notebook(
+            display("text/markdown", markdown),
+            display("text/html", html),
+            display("application/vnd.plotly.v1+json", figure),
+        ),
+    }
+
+
+def test_a_result_loads_nothing_from_another_site(project, console, page, other_site):
+    run = leave_files(project, "loading", results_that_load(other_site.url))
+    navigate(page, f"{console}/execution?id={run['id']}&run_tab=Results")
+    expect(page.locator("iframe")).to_have_count(5)
+    expect(page.locator(".js-plotly-plot")).to_have_count(3)
+    expect(page.get_by_text("Bars")).to_have_count(2)
+    page.wait_for_function("[...document.images].every((image) => image.complete)")
+    idle(page)
+
+    page.goto(f"{other_site.url}/visit")  # the browser can reach the site
+    assert [path for path in other_site.paths if path != "/favicon.ico"] == ["/visit"]
 
 
 def test_markup_in_other_files_stays_text(project, console, page):
