@@ -15,6 +15,7 @@ from app.sdk.chronos_client.pipeline import CommandOptions, PipelineOptions, Ste
 from app.sdk.chronos_client.step_runner import ENTRY_VARIABLE, INPUTS_VARIABLE, RUN_PARAMETERS
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.image_form import ENGINES, IMAGE_FIELDS, MACHINE_OPTIONS, target_in_image
+from engine.model.jobs.pipelines import STEP_COMMAND
 from engine.model.validation.reader import one_of
 from engine.timing.schedule_words import read_schedule
 
@@ -75,7 +76,6 @@ class _Compiler:
         return {
             "kind": "workflow",
             "name": pipeline.name,
-            "enabled": True,
             "code": ".",
             **fields.pop("fields", {}),
             **fields,
@@ -139,7 +139,7 @@ class _Compiler:
         if step.description:
             node["description"] = step.description[:DESCRIPTION_CHARS_MAX]
         arguments = shlex.join([self._path_in_code(), self._pipeline.name, step.name])
-        config["run"] = f"exec python -m chronos_client.step_runner {arguments}"
+        config["run"] = f"{STEP_COMMAND} {arguments}"
         if env:
             config["env"] = dict(sorted(env.items()))
         kind, config = self._target(step, config)

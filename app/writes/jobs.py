@@ -20,7 +20,7 @@ from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
-from app.writes.renames import check_not_renamed, with_renamed_dependents
+from app.writes.renames import check_not_renamed, check_rename_has_effect, with_renamed_dependents
 from app.writes.secret_holders import holders_after, written_credentials
 from app.writes.selectors import scoped_job, warn_about_reach
 from app.writes.timed_edits import TimedEdits
@@ -234,6 +234,7 @@ class Jobs:
                 policy denies the change.
         """
         job = known_job(self._view, ref)
+        check_rename_has_effect(self._view, job, document)
         if refers_to_template(document):
             document, secrets = await asyncio.to_thread(self.fill_template, document, job, actor)
         if shared is not None and "compatibility" not in job.spec.set_by_upgrade:
@@ -489,7 +490,7 @@ class Jobs:
             try:
                 if refers_to_template(document):
                     document, secrets = self.fill_template(document, None, actor)
-                spec, enabled = self._parser.parse(document)
+                spec, enabled = self._parser.parse(document, restores.kept if restores else None)
                 spec = self._with_secrets(spec, secrets)
                 check_not_renamed(self._view, document)
                 spec = resolved_follower(self._view, spec, document, unsaved=unsaved)

@@ -104,12 +104,17 @@ def restored_resource(find_history: FindHistory, key: str, versions: Sequence[Ve
 
 
 class DeletedJob(NamedTuple):
-    """A deleted job that is being restored, with its last version."""
+    """A deleted job that is being restored, with its last version.
+
+    Attributes:
+        kept: the job with its credentials, if the state still has it.
+    """
 
     id: JobId
     namespace: str
     name: str
     version: int
+    kept: Job | None
 
 
 def restored_job(

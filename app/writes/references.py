@@ -9,6 +9,8 @@ from difflib import get_close_matches
 from functools import partial
 from typing import Any, Final
 
+from msgspec import structs
+
 from app.writes.namesakes import (
     FindHistory,
     FindVersion,
@@ -35,6 +37,7 @@ from engine.model.references import (
     approvers_of,
     references_to,
 )
+from engine.model.renaming import renamed_fields
 from engine.model.resource import REPOSITORY, Resource, key_of
 from engine.state.messages import Command, Rejected
 from engine.state.messages.jobs import DeleteJob, UpdateJob
@@ -253,22 +256,40 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
         and f"{JOB}/{name}" in reference.keys(resource.namespace, resource.body)
         and not may_select(resource, before, job)
     ]
-    left += (other for other in view.jobs() if other.spec.report and other.spec.report.job == name)
+    if job.namespace != before.namespace:
+        left += (each for each in view.jobs() if each.spec.report and each.spec.report.job == name)
     _warn(job, left, actor, f"names {name}, and no longer covers this job")
     _warn_about_readers_of_files(view, before, job, actor)
     outdated_names = _names_of(before) - _names_of(job)
+    in_git = _managed_by_git(view)
     managed = (
         resource
-        for resource, reference in references_to(JOB, _managed_by_git(view))
+        for resource, reference in references_to(JOB, in_git)
         if reference.effect in _SELECTORS
         and may_select(resource, before, job)
         and not outdated_names.isdisjoint(reference.names(resource.body))
     )
-    warn_about_git(job, managed, actor)
+    renamed = _after_rename(view, in_git, before, job)
+    rewritten = [new for old, new in zip(in_git, renamed, strict=True) if old != new]
+    warn_about_git(job, [*managed, *rewritten], actor)
     listeners = [*view.resources("trigger"), *view.resources("subscription")]
+    listeners = _after_rename(view, listeners, before, job)
     outdated = (listener for listener in listeners if _has_outdated_literal(listener, before, job))
     predicate = f"refers to {name} in an expression, and may no longer match its events; edit it"
     _warn(job, outdated, actor, predicate)
+
+
+def _after_rename(
+    view: View, resources: Sequence[Resource], before: Job, job: Job
+) -> list[Resource]:
+    """Return resources with the texts that they will have once a job is renamed or moved."""
+    if job.namespace != before.namespace or not view.rules().follows_renames_in_texts:
+        return [*resources]
+    rename = view.rename_of(before, job.name)
+    return [
+        structs.replace(resource, body=resource.body | renamed_fields(resource, rename))
+        for resource in resources
+    ]
 
 
 def _warn_about_readers_of_files(view: View, before: Job, job: Job, actor: str) -> None:
@@ -280,13 +301,14 @@ def _warn_about_readers_of_files(view: View, before: Job, job: Job, actor: str) 
     _warn(job, dependents, actor, f"now finds its files in $CHRONOS_UPSTREAM/{job.name}")
     readers = [
         report
-        for report in view.resources("report")
+        for report in _after_rename(view, view.resources("report"), before, job)
         for part in report.body.get("queries", ())
         if "file" in part and qualified_ref(part["file"]["job"], report.namespace) == name
     ]
     names = "|".join(map(re.escape, (name, before.name)))
     call = re.compile(rf"(?i:run_file)\s*\(\s*'({names})['.]")
-    readers += (query for query in view.resources("query") if call.search(query.body["sql"]))
+    queries = _after_rename(view, view.resources("query"), before, job)
+    readers += (query for query in queries if call.search(query.body["sql"]))
     _warn(job, readers, actor, f"reads the files of {name}; write the new name there")
 
 

@@ -1,9 +1,9 @@
-"""Finds the job that a document renames, and gives that job's dependents its new name."""
+"""Finds the job that a document renames, and gives its new name to the jobs that name it."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from msgspec import json, structs
@@ -11,6 +11,7 @@ from msgspec import json, structs
 from app.writes.policies import add_warning
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.pipelines import pipeline_file
 from engine.state.view import View
 
 
@@ -41,10 +42,37 @@ def check_not_renamed(view: View, document: Mapping[str, Any]) -> None:
         raise InvalidDocument([Problem("renamed_from", f"the job {former} still exists", hint)])
 
 
+def check_rename_has_effect(view: View, job: Job, document: Mapping[str, Any]) -> None:
+    """Refuse the edit of a job that was created beside the one that it was meant to rename."""
+    former = view.job(name) if (name := former_name(document)) else None
+    # A newer job has merely reused the name, after the rename.
+    if former and former.id != job.id and former.created_at < job.created_at:
+        old, new, state = former.name, job.name, "runs" if former.enabled else "exists"
+        reason = f"{old} still {state}, and cannot be renamed, because {new} exists too"
+        hint = f"delete {new} to keep the history of {old}, or else delete {old}"
+        raise InvalidDocument([Problem("renamed_from", reason, hint)])
+
+
+def replaced_pipeline(view: View, new: JobSpec, applied: Collection[str]) -> Job | None:
+    """Return the stored pipeline that a new one seems to be under another name.
+
+    That has the same file and most of the steps, and is not among the IDs in `applied`.
+    """
+    if not (file := pipeline_file(new)):
+        return None
+    for job in view.jobs():
+        is_missing = job.namespace == new.namespace and job.id not in applied
+        if is_missing and pipeline_file(job.spec) == file:
+            shared_steps = job.spec.steps.keys() & new.steps.keys()
+            if 2 * len(shared_steps) >= len(job.spec.steps):
+                return job
+    return None
+
+
 def with_renamed_dependents(
     view: View, job: Job, spec: JobSpec, changes: list[tuple[Job, JobSpec]]
 ) -> list[tuple[Job, JobSpec]]:
-    """Add to the changes of other jobs the new name of a job that stays in its namespace.
+    """Add the new name of a job that stays in its namespace to its dependents and report jobs.
 
     Dependents in other namespaces are not changed, so they still make the rename fail.
     """
@@ -56,6 +84,12 @@ def with_renamed_dependents(
         if other.namespace == job.namespace:
             _, new = changed.get(other.id, (other, other.spec))
             changed[other.id] = other, _with_upstream_name(new, job.name, spec.name)
+    old_name, new_name = (f"{job.namespace}/{name}" for name in (job.name, spec.name))
+    for other in view.jobs():
+        if other.id != job.id and other.spec.report and other.spec.report.job == old_name:
+            _, new = changed.get(other.id, (other, other.spec))
+            report = structs.replace(other.spec.report, job=new_name)
+            changed[other.id] = other, structs.replace(new, report=report)
     return [*changed.values()]
 
 

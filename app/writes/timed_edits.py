@@ -57,7 +57,7 @@ class TimedEdits:
 
     def derived_edit(self, job: Job, spec: JobSpec, *, is_move: bool) -> UpdateJob:
         """Return the edit that gives a dependent the new name or fire times of its upstream."""
-        is_renamed = spec.depends_on != job.spec.depends_on
+        is_renamed = (spec.depends_on, spec.report) != (job.spec.depends_on, job.spec.report)
         comment = f"an upstream job {'was renamed' if is_renamed else 'has a new schedule'}"
         command = self.edit(job, spec, job.enabled, "an edit of its upstream job")
         command = structs.replace(command, if_version=job.version, comment=comment)

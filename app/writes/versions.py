@@ -6,10 +6,11 @@ import asyncio
 
 from app.writes.jobs import Jobs
 from app.writes.namesakes import DeletedJob, FindHistory, FindVersion, restored_job
+from app.writes.policies import add_warning
 from app.writes.refused import Refused, known_job
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Job, unsaved_job
 from engine.state.view import View
 
 
@@ -79,15 +80,23 @@ class Versions:
     ) -> Job:
         """Create a deleted job again from its last version. It keeps its ID, and so its history.
 
+        Its credentials and pauses come from the state, which keeps them for a limited time.
+
         Raises:
             Refused: the version is not recorded or no longer valid, or the job's name is taken.
         """
         recorded = await asyncio.to_thread(self._find, job_id, version)
         if recorded is None:
             raise Refused("NOT_FOUND", f"job {job_id} has no version {version}")
+        spec = self._view.deleted_spec(job_id)
+        kept = unsaved_job(spec, enabled=enabled, job_id=job_id) if spec else None
         job = DeletedJob(
-            job_id, recorded["config"]["namespace"], recorded["config"]["name"], version
+            job_id, recorded["config"]["namespace"], recorded["config"]["name"], version, kept
         )
+        if enabled and not kept:
+            enabled = False
+            message = "the job is restored disabled, because its pauses are no longer known"
+            add_warning("job", (job.namespace, job.name), "enabled", message)
         config = await asyncio.to_thread(
             restored_job, self._find_history, self._find, job, recorded
         )

@@ -159,6 +159,8 @@ class Rules:
         self.deletes_anomalies_of_imports: Final = level >= 7
 
         # Not released yet.
+        self.follows_renames_in_texts: Final = level >= 8
+        self.keeps_deleted_jobs: Final = level >= 8
 
 
 @cache

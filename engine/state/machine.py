@@ -12,6 +12,7 @@ from typing import Final
 
 from msgspec import structs
 
+from engine.state.deleted_jobs import KEPT_US, forget_old_jobs
 from engine.state.entry import Entry
 from engine.state.levels import rules_at
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
@@ -64,6 +65,8 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
             convert_records(state)
         state.level = level
         release_workflow_slots(state)
+    if state.deleted_jobs:
+        forget_old_jobs(state.deleted_jobs, state.expiry_cutoff(KEPT_US))
     person = ensure_pseudonym(state, entry.actor, index) if entry.origin.salt else ""
     remembered = state.requests.get(entry.request_id) if entry.request_id else None
     if remembered is not None:

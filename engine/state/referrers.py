@@ -7,7 +7,7 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from engine.core.ids import JobId
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.job_references import jobs_used_by
 from engine.model.references import (
     JOB,
@@ -18,6 +18,7 @@ from engine.model.references import (
     protected_keys,
     references_to,
 )
+from engine.model.renaming import Rename
 from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.workflows.workflow import jobs_run_by
 from engine.state.levels import Rules
@@ -111,6 +112,20 @@ def _starters_of(state: State, job: Job) -> Iterator[Job | Resource]:
             reference.keys(resource.namespace, resource.body)
         ):
             yield resource
+
+
+def rename_of(state: State, job: Job, new_name: str) -> Rename:
+    """Describe the change of a job's name within its namespace."""
+    namespaces = {namespace for namespace, names in state.by_name.items() if job.name in names}
+    namesakes = frozenset(namespaces - {job.namespace})
+    return Rename(job.namespace, job.name, new_name, (*job.spec.steps,), namesakes)
+
+
+def following_triggers(state: State, job: Job, spec: JobSpec, rules: Rules) -> list[str]:
+    """Return the keys of the triggers that start a job, and get its new name in the same entry."""
+    if not rules.follows_renames_in_texts or spec.namespace != job.namespace:
+        return []
+    return [item.key for item in _starters_of(state, job) if isinstance(item, Resource)]
 
 
 def keys_needed_by(state: State, item: Job | Resource) -> set[str]:

@@ -38,6 +38,7 @@ from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.model.workflows.workflow import step_job
 from engine.proof.head import AuditHead
+from engine.state.deleted_jobs import KeptJob
 from engine.state.dependency_state import DependencyState
 from engine.state.event_batches import EventBatches
 from engine.state.flows import Flow
@@ -139,6 +140,7 @@ class State:
             resource key.
         deleted_approvers: by workflow, the keys of the approvers that were deleted. Their names
             do not count, even if they exist again, until an edit adds them anew.
+        deleted_jobs: see `deleted_jobs.py`. They are in the order of their deletion.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
         replaced_level: the former level of the node that was upgraded last. Only proposers read it.
@@ -224,6 +226,7 @@ class State:
     records_work: bool = False
     work: WorkLedger = field(default_factory=WorkLedger)
     adoptions: dict[str, Adoption] = field(default_factory=dict)
+    deleted_jobs: dict[JobId, KeptJob] = field(default_factory=dict)
     held: dict[str, int] = field(default_factory=dict, compare=False)
     held_by_run: dict[ExecutionId, tuple[str, dict[str, int]]] = field(
         default_factory=dict, compare=False

@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 SHOWN: Final = 1_000
 RESTORE: Final = "Restore"
 DELETION_EFFECT: Final = (
-    "A deleted job stops running, and its open runs are cancelled. You can restore it with its "
-    "history, unless passwords or tokens are written in it, because those are not kept."
+    "A deleted job stops running, and its open runs are cancelled. For 30 days, you can restore "
+    "it as it was, with its history and its pauses."
 )
 
 

@@ -30,7 +30,8 @@ def show_plan(plan: types.JobPlan, *, can_run: bool = True) -> None:
         if impact and can_run:
             st.caption(plain(impact["words"]))
     for item in plan["warnings"]:
-        message = f"{item['message']} ({item['policy_name']})"
+        policy = f" ({item['policy_name']})" if item["policy_name"] else ""
+        message = item["message"] + policy
         st.markdown(f":orange[:material/warning: {plain(message)}]")
     if plan["allowed"] and can_run:
         st.markdown(status_badge("All policies allow this", "green"))

@@ -23,7 +23,7 @@ from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.jobs.canary import Canary
 from engine.model.jobs.health import Health, LastRun, Loss
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.model_card import ModelCard
 from engine.model.ownership import Ownership
@@ -76,6 +76,10 @@ class VisibleView(View):
     def __getattr__(self, name: str) -> Any:
         """Read the base class's instance attributes from the unfiltered view."""
         return getattr(self._unscoped, name)
+
+    def deleted_spec(self, job_id: JobId) -> JobSpec | None:
+        spec = self._unscoped.deleted_spec(job_id)
+        return spec if spec and spec.namespace in self._visibility.jobs else None
 
     def _can_see_job(self, job_id: JobId) -> bool:
         """Return whether the caller may see a job."""

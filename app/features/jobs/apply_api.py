@@ -28,7 +28,7 @@ from app.features.jobs.documents import edit_effect, job_model
 from app.node.services import Services
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
-from app.writes.renames import former_name, job_for
+from app.writes.renames import former_name, job_for, replaced_pipeline
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
@@ -116,6 +116,11 @@ async def plan_job_changes(
     _reject_reused_names(given, live, names)
     resulting = await _dry_run_all(services, given, live, names, actor)
     _reject_cycles(services, resulting, names)
+    applied = {job.id for job in live if job}
+    for document, before, job, path in zip(given, live, resulting, names, strict=True):
+        is_declared_new = document.get("renamed_from", "") is None
+        if before is None and not is_declared_new:
+            _reject_renamed_pipeline(services, job, applied, path)
     return live, resulting
 
 
@@ -129,6 +134,17 @@ def _reject_reused_names(
             reason = f"{former_name(document)} is also meant by another document"
             hint = "apply the rename first, and then reuse the name"
             raise InvalidDocument([Problem(f"{path}.renamed_from", reason, hint)])
+
+
+def _reject_renamed_pipeline(services: Services, new: Job, applied: set[str], path: str) -> None:
+    """Reject a new pipeline that would run beside the job of its former name."""
+    if old := replaced_pipeline(services.view, new.spec, applied):
+        reason = f"{new.name} has the file and the steps of {old.name}, and would be a second job"
+        hint = (
+            f'to rename that job, add renamed_from="{old.name}" to Pipeline(...); '
+            "to keep both, add renamed_from=None"
+        )
+        raise InvalidDocument([Problem(f"{path}.name", reason, hint)])
 
 
 def _reject_cycles(services: Services, jobs: Sequence[Job], names: Sequence[str]) -> None:

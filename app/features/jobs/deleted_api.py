@@ -45,7 +45,8 @@ async def list_deleted_jobs(
 async def restore_job(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Restore a deleted job with its ID, runs and versions.
 
-    If it was enabled, it runs again from its next fire time. A heartbeat gets a new ping URL.
+    For 30 days, it returns with its pauses and credentials, and runs from its next fire time if it
+    was enabled. Later, it returns disabled. A heartbeat gets a new ping URL.
     """
     services = services_of(request)
     job_id = await find_job_id(services, ref)

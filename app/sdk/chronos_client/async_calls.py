@@ -2588,7 +2588,8 @@ class AsyncJobs(AsyncAsking):
     async def restore(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Restore a deleted job with its ID, runs and versions.
 
-        If it was enabled, it runs again from its next fire time. A heartbeat gets a new ping URL.
+        For 30 days, it returns with its pauses and credentials, and runs from its next fire time
+        if it was enabled. Later, it returns disabled. A heartbeat gets a new ping URL.
         """
         result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{job_ref(ref)}/restore", key=idempotency_key

@@ -82,6 +82,9 @@ class PipelineOptions(CommandOptions, total=False):
     description: str
     tags: Mapping[str, str]
     enabled: bool
+    """By default, a new pipeline is enabled, and an existing one stays as it is."""
+    renamed_from: str | None
+    """The pipeline's former name. `None` marks a new pipeline that resembles another."""
     timeout: str
     code: str
     """The folder that is packed, relative to this file. By default, the file's own."""

@@ -225,20 +225,23 @@ def entry_before(history: Readable, at_us: Instant) -> int:
 def with_job(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent | None:
     """Add a job's name and namespace to its event, or return None if the job was deleted.
 
-    The event of a run gets the date of its work.
+    The event of a run gets the date of its work, and the name that its job has now.
     """
     if not entry.job_id:
-        return _with_date(entry, find_job) if entry.is_derived else entry
+        return _with_run_details(entry, find_job) if entry.is_derived else entry
     job = find_job(entry.job_id)
     return _with_name(entry, job.name, job.namespace) if job else None
 
 
-def _with_date(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent:
+def _with_run_details(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent:
     data = entry.event["data"]
     if "scheduled_time" not in data or (job := find_job(data.get("job_id", ""))) is None:
         return entry
     day = job.dates.date_of(from_datetime(datetime.fromisoformat(data["scheduled_time"])))
-    return entry._replace(event=entry.event | {"data": data | {"date": str(day)}})
+    entry = entry._replace(event=entry.event | {"data": data | {"date": str(day)}})
+    # Filters follow a rename at once, while a run keeps the name with which it began.
+    is_renamed = job.namespace == entry.namespace and job.name != data.get("job", job.name)
+    return _with_name(entry, job.name, job.namespace) if is_renamed else entry
 
 
 def named_events_after(

@@ -53,6 +53,7 @@ from engine.model.jobs.job import (
     WhenFull,
     WindowStart,
 )
+from engine.model.jobs.pipelines import pipeline_file
 from engine.model.jobs.region_config import read_region_config, region_config_document
 from engine.model.jobs.short_form import expanded, lacks_own_schedule, refers_to_template
 from engine.model.jobs.target_document import read_target, target_document
@@ -229,7 +230,7 @@ def parse_job(
         hint = "the job's former name, without its namespace"
         reader.add_problem("renamed_from", f"{shown(former)} is not a name", hint)
     _check_defaulted(reader)
-    enabled = reader.flag("enabled", stored.enabled if stored else False)
+    enabled = reader.flag("enabled", stored.enabled if stored else bool(pipeline_file(spec)))
     is_command = target is not None and target.protocol == COMMAND
     misplaced = [key for key in _COMMAND_OPTIONS if is_command and key in document]
     for key in misplaced:

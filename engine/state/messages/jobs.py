@@ -378,13 +378,14 @@ class DismissalsChanged(Event, frozen=True, kw_only=True):
 
 
 class JobDeleted(Event, frozen=True, kw_only=True):
-    """A job was deleted."""
+    """A job was deleted. With `is_kept`, the state keeps what is needed to restore it."""
 
     KINDS = ("job_deleted",)
     LISTS_JOBS = True
     RESCHEDULES = True
 
     job: Job
+    is_kept: bool = False
 
     def to_document(self, reading: EventContext) -> Document:
         return reading.with_actor("job_deleted", "") | job_identity(self.job)

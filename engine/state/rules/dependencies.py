@@ -12,7 +12,7 @@ from engine.state.dependencies import job_id_by_name
 from engine.state.levels import rules_at
 from engine.state.messages import Rejected
 from engine.state.messages.jobs import NewJob, UpdateJob
-from engine.state.referrers import reject_in_use
+from engine.state.referrers import following_triggers, reject_in_use
 from engine.state.rules.registry import Context
 from engine.state.state import State, full_name
 
@@ -37,10 +37,10 @@ def reject_broken_dependencies(
     """Reject an edit that would break a reference to the job, or add a broken dependency."""
     spec = command.spec
     name = full_name(spec.namespace, spec.name)
-    if name != full_name(job.namespace, job.name) and (
-        refusal := reject_if_referenced(state, job, context, updated=command.kept_dependents)
-    ):
-        return refusal
+    if name != full_name(job.namespace, job.name):
+        following = following_triggers(state, job, spec, context.rules)
+        if refusal := reject_if_referenced(state, job, context, following, command.kept_dependents):
+            return refusal
     if spec.dependencies is None or spec.dependencies == job.spec.dependencies:
         return None
     # it depends on its own current name
@@ -69,7 +69,7 @@ def reject_if_referenced(
 ) -> Rejected | None:
     """Reject the deletion or renaming of a job that a dependency, step or trigger refers to.
 
-    The steps of the workflows in `deleted_with` do not count, nor do the dependencies of `updated`.
+    The workflows and triggers in `deleted_with` do not count, nor do the dependencies of `updated`.
     """
     # Changes from other regions arrive in any order and have to converge, so for them only
     # dependencies count, as they did at level 3.

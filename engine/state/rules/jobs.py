@@ -10,6 +10,7 @@ from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import ScopeKind
 from engine.model.runs.reason import Reason
+from engine.state.deleted_jobs import KeptJob
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.jobs import (
     ApproveJob,
@@ -24,6 +25,7 @@ from engine.state.messages.jobs import (
     JobSwitched,
     SecretHoldersChanged,
 )
+from engine.state.messages.pauses import JobsPaused
 from engine.state.pause_index import pauses_for, remove_pause
 from engine.state.referrers import index_steps, unindex_steps
 from engine.state.rules.dependencies import (
@@ -155,7 +157,11 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
             secret_holders=new.secret_holders,
         )
         job = with_review(job, new.review, context.actor)
+        kept = state.deleted_jobs.get(new.id)
         yield JobCreated(job=job, next_us=new.next_us if new.enabled else None)
+        for pause in kept.pauses if kept else ():
+            if not pause.has_ended(context.at):
+                yield JobsPaused(pause=pause, forgotten=())
         yield from own_job(state, job, None, context)
     return Accepted(value=[new.id for new in command.jobs])
 
@@ -164,6 +170,7 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
 def created(state: State, event: JobCreated) -> None:
     """Store a new job, and index it by name and by its dependencies."""
     job = event.job
+    state.deleted_jobs.pop(job.id, None)
     store_job(state, job, event.next_us)
     if job.spec.dependencies is not None:
         follow(state, job, None)
@@ -305,7 +312,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
         yield backfill_cancellation(backfill, "the job was deleted", context.at)
     if context.rules.follows_references:
         yield from note_lost_target(state, job)
-    yield JobDeleted(job=job)
+    yield JobDeleted(job=job, is_kept=context.rules.keeps_deleted_jobs and not command.if_spent)
     yield from disown(state, job.id)
     yield from release_job(state, job, context)
     return Accepted(value=job.id)
@@ -313,7 +320,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
 
 @evolves(JobDeleted)
 def deleted(state: State, event: JobDeleted) -> None:
-    """Remove everything about a job from the state. Its history is unaffected."""
+    """Remove a job from the state, except for what restores it. Its history is unaffected."""
     job = event.job
     remove_dependencies(state, job)
     del state.jobs[job.id]
@@ -328,9 +335,11 @@ def deleted(state: State, event: JobDeleted) -> None:
     state.ran.pop(job.id, None)
     if state.canaries.pop(job.id, None):
         del state.former[job.id]
-    for pause in pauses_for(state, job.id):
-        if pause.scope.kind is ScopeKind.JOB:
-            remove_pause(state, pause.id)
+    pauses = [each for each in pauses_for(state, job.id) if each.scope.kind is ScopeKind.JOB]
+    for pause in pauses:
+        remove_pause(state, pause.id)
+    if event.is_kept:
+        state.deleted_jobs[job.id] = KeptJob(job.spec, tuple(pauses), state.now)
     for finding in [
         candidate for candidate in state.findings.values() if candidate.job_id == job.id
     ]:

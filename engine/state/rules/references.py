@@ -25,11 +25,13 @@ from engine.model.references import (
     approver_keys_of,
     references_to,
 )
+from engine.model.renaming import renamed_fields
 from engine.model.resource import EXPERIMENT, Resource
 from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Event
 from engine.state.messages.jobs import JobUpdated, SecretHoldersChanged
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
+from engine.state.referrers import gives_way, rename_of
 from engine.state.rules.owners import disown, note_deleted_owner, note_lost_target
 from engine.state.rules.registry import Context
 from engine.state.state import State, full_name
@@ -118,7 +120,7 @@ def update_deleted_approvers(state: State, event: JobUpdated, before: Job) -> No
 
 
 def follow_job(state: State, before: Job, job: Job, context: Context) -> Iterator[Event]:
-    """Point the selectors and comments of a renamed or moved job at its new name."""
+    """Point the references and comments of a renamed or moved job at its new name."""
     name = full_name(job.namespace, job.name)
     comment = f"the job {before.name} was renamed to {job.name}"
     if job.namespace != before.namespace:
@@ -129,6 +131,13 @@ def follow_job(state: State, before: Job, job: Job, context: Context) -> Iterato
         if reference.effect in (Effect.FOLLOW, Effect.EXTEND) and may_select(resource, before, job):
             names = _new_names(resource, reference, before, job)
             yield from _rewrite(resource, reference, names, comment, context)
+    if context.rules.follows_renames_in_texts and job.namespace == before.namespace:
+        rename = rename_of(state, before, job.name)
+        for resource in [*state.resources.values()]:
+            fields = renamed_fields(resource, rename)
+            # Another team's suspended resource must not learn the new name.
+            if fields and _fits(resource, fields) and not gives_way(state, resource, before):
+                yield _edit(resource, comment, context, (*fields,), body=resource.body | fields)
 
 
 def release_job(state: State, job: Job, context: Context) -> Iterator[Event]:
@@ -175,13 +184,20 @@ def _rewrite(
     if names.keys().isdisjoint(reference.names(resource.body)):
         return
     field, value = reference.field, reference.rewrite(resource.body, names)
-    constraints = KINDS[resource.kind].spec.model_fields[field].metadata
-    is_valid = all(len(value) <= getattr(item, "max_length", len(value)) for item in constraints)
-    if is_valid and value != resource.body[field]:
+    if _fits(resource, {field: value}) and value != resource.body[field]:
         body = resource.body | {field: value}
         if not value:  # default values are not stored
             del body[field]
         yield _edit(resource, comment, context, (field,), body=body)
+
+
+def _fits(resource: Resource, fields: Mapping[str, Any]) -> bool:
+    """Return whether new values are short enough for a resource's fields."""
+    return all(
+        len(value) <= getattr(constraint, "max_length", len(value))
+        for name, value in fields.items()
+        for constraint in KINDS[resource.kind].spec.model_fields[name].metadata
+    )
 
 
 def _edit(

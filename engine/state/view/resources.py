@@ -4,21 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 
+from engine.core.ids import JobId
 from engine.core.version import LEVEL
 from engine.guard.delegation import job_delegations, resource_delegations
 from engine.guard.need import Need
 from engine.model.backup_progress import BackupProgress
 from engine.model.egress import EgressPolicy, egress_policy_of
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.kinds.namespace import HISTORY_BYTES
 from engine.model.ownership import Ownership
+from engine.model.renaming import Rename
 from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.state.levels import rules_at
 from engine.state.messages import Rejected
-from engine.state.referrers import gives_way, reject_in_use
+from engine.state.referrers import gives_way, reject_in_use, rename_of
 from engine.state.slots import (
     begun_this_minute,
     weight_of,
@@ -127,9 +129,19 @@ class ResourceView(ScheduleView, InsightView):
             rules = rules_at(LEVEL)
             return reject_in_use(self._state, target, rules, deleted_with, is_visible, updated)
 
+    def rename_of(self, job: Job, new_name: str) -> Rename:
+        """Describe the change of a job's name within its namespace."""
+        with self._lock:
+            return rename_of(self._state, job, new_name)
+
     def deleted_approvers(self, workflow: Job) -> tuple[str, ...]:
         """Return the keys of a workflow's approvers that were deleted since they were added."""
         return self._state.deleted_approvers.get(workflow.id, ())
+
+    def deleted_spec(self, job_id: JobId) -> JobSpec | None:
+        """Return a deleted job's last definition with its credentials, while that is kept."""
+        kept = self._state.deleted_jobs.get(job_id)
+        return kept.spec if kept else None
 
     def is_active(self, resource: Resource) -> bool:
         """Return whether a resource is active, that is, neither disabled nor suspended."""

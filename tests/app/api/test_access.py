@@ -90,7 +90,7 @@ UNFILTERED_MEMBERS = frozenset(
         ),
         *("is_step_blocked", "deadlock", "has_queued_runs", "long_waits", "enclosing_runs"),
         *("job_changes", "denial_of_change", "is_active", "delegations"),
-        *("gives_way", "why_in_use", "deleted_approvers"),
+        *("gives_way", "why_in_use", "deleted_approvers", "rename_of"),
         *("pauses_for", "failing_jobs", "pending_approvals"),
         *("alerted_index", "worker_restrictions", "begin_command", "sealer", "sensitive_paths"),
     }

@@ -132,6 +132,7 @@ def test_a_deleted_job_leaves_nothing_behind(machine):
     machine.hand_off()
     machine.lead(AimJobs, left=0, done=0, aims=(NextFireTime("job_a", DAY, ((1, 2),)),))
     machine.ok(DeleteJob(id="job_a"))
+    del machine.state.deleted_jobs["job_a"]  # it is kept for a while, so that it can be restored
     assert "job_a" not in repr(machine.state)
     assert machine.state.by_name == {}
 

@@ -34,11 +34,12 @@ def workflow(name, *jobs):
     ("plural", "referrer"),
     [("workflows", {"nodes": steps("load")}), ("triggers", {"job": "load"})],
 )
-async def test_a_referenced_job_can_be_neither_deleted_nor_renamed(node, plural, referrer):
+async def test_a_referenced_job_can_be_neither_deleted_nor_moved(node, plural, referrer):
     _, client = node
     path = f"/api/v1/jobs/{(await post_ok(client, 'jobs', job('load')))['id']}"
     await post_ok(client, plural, {"name": "user", **referrer})
-    for response in (await client.delete(path), await client.put(path, json=job("other"))):
+    moved = job("load") | {"namespace": "other"}
+    for response in (await client.delete(path), await client.put(path, json=moved)):
         assert response.status_code == 409
         assert f"the {plural[:-1]} default/user starts load" in response.text
     assert (await client.delete(f"/api/v1/{plural}/default/user")).is_success

@@ -62,10 +62,11 @@ def test_a_job_whose_name_is_taken_stays_deleted(node: PageNode) -> None:
         {"url": "http://ann:hunter2@a/b"},
     ],
 )
-def test_a_job_is_not_restored_with_redacted_credentials(
-    node: PageNode, webhook: dict[str, object]
-) -> None:
+def test_a_job_is_restored_with_its_credentials(node: PageNode, webhook: dict[str, object]) -> None:
     job = node.create_job(f"login-{len(webhook)}", webhook=webhook)
+    view = node.api_node.store.view
+    before = view.job(job["id"]).spec.webhook
     node.client.jobs.delete(job["id"])
-    with pytest.raises(ApiError, match="cannot be restored as it was"):
-        node.client.jobs.restore(job["id"])
+    assert "hunter2" not in str(node.client.jobs.restore(job["id"]))
+    assert view.job(job["id"]).spec.webhook == before
+    assert view.deleted_spec(job["id"]) is None

@@ -207,6 +207,29 @@ async def test_a_finished_run_triggers_another_job_once_across_leaders(
     assert [item["id"] for item in response.json()["data"]["events"]] == ["e1"]
 
 
+async def test_a_trigger_follows_a_job_that_is_renamed_during_its_run(shop, api_node):
+    after = {"name": "after", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+    await post_ok(shop, "jobs", after)
+    ends = {"name": "ends", "job": "after", "event_types": ["chronos.job.succeeded"]}
+    await post_ok(shop, "triggers", ends | {"filter": "event.data.job == 'invoice'"})
+    (sent,) = await send(shop, ORDER)
+    start_due_batches(api_node)
+    (run,) = (result["execution_id"] for result in sent["results"])
+    api_node.begin(run)
+    for old, new in {"invoice": "bill", "after": "later"}.items():
+        response = await shop.patch(f"/api/v1/jobs/default/{old}", json={"name": new})
+        assert response.is_success, response.text
+        assert "expression" not in str(response.headers)
+    api_node.finish(run)
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    writes = api_node.gate.writer(EventWrites)
+    reader = InternalEventReader("chronos-1", api_node.store, api_node.history, writes)
+    assert await reader.forward_events()
+    start_due_batches(api_node)
+    view = api_node.store.view
+    assert [view.job_of(run).name for run in view.open_executions()] == ["later"]
+
+
 @pytest.mark.parametrize("headers", [{}, {"ce-specversion": "1.0"}], ids=["plain", "binary"])
 async def test_the_nesting_of_an_event_is_limited(shop, headers):
     async def post(arrays):

@@ -72,3 +72,64 @@ async def test_an_export_under_another_name_warns_that_it_is_a_second_job(pipeli
     exported = await pipeline.add("extract", "0 2 * * *")
     await pipeline.call("jobs/apply", {"jobs": [exported | {"name": "fetch"}]})
     assert "write renamed_from: extract" in pipeline.warnings
+
+
+async def test_a_rename_that_cannot_take_effect_is_refused(pipeline):
+    old, new = (document(name, schedule="@daily") for name in ("extract", "fetch"))
+    await pipeline.call("jobs", old)
+    pipeline.run_until("10 13:00")
+    await pipeline.call("jobs", new)
+    renaming = {"jobs": [new | {"renamed_from": "extract"}]}
+    assert "extract still runs" in str(await pipeline.call("jobs/apply", renaming, status=400))
+
+    await pipeline.call("jobs/default/fetch", method="DELETE")
+    await pipeline.call("jobs/apply", renaming)
+    pipeline.run_until("10 14:00")
+    await pipeline.call("jobs", old)  # another job may reuse the name
+    await pipeline.call("jobs/apply", renaming)
+
+
+async def test_reports_and_queries_follow_a_rename(pipeline):
+    await pipeline.add("extract", "0 2 * * *")
+    sql = "FROM run_file('{}', 'extract.csv') UNION FROM run_file('web/extract', 'a.csv')"
+    await pipeline.call("queries", {"name": "rows", "sql": sql.format("extract")})
+    parts = [{"file": {"job": "extract", "name": "a.csv"}}, {"view": {"jobs": ["default/extract"]}}]
+    await pipeline.call("report_definitions", {"name": "daily", "queries": parts})
+    order = {"type": "report", "report": {"kind": "weekly", "job": "default/extract"}}
+    await pipeline.call("jobs", {"name": "mail", "schedule": "@weekly", "dispatch": order})
+
+    assert await pipeline.edit("extract", name="fetch") == ""
+    assert pipeline.view.resource("query/default/rows").body["sql"] == sql.format("fetch")
+    file, chart = (await pipeline.call("report_definitions/default/daily"))["queries"]
+    assert (file["file"]["job"], chart["view"]["jobs"]) == ("fetch", ["default/fetch"])
+    assert pipeline.view.job("default/mail").spec.report.job == "default/fetch"
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "event.data.job == 'NAME' && event.data.reason != 'job'",
+        """event.data["job"] in ['other', "NAME"]""",
+        "'NAME' != event.subject || event.source == '/jobs/default/NAME'",
+        "event.data.job_id == 'job' && event.data.job=='NAME'",
+    ],
+)
+async def test_only_the_names_of_jobs_change_in_an_expression(pipeline, expression):
+    await pipeline.add("job", "0 2 * * *")
+    listener = {"name": "ends", "url": TARGET, "filter": expression.replace("NAME", "job")}
+    await pipeline.call("subscriptions", listener | {"event_types": ["chronos.job.*"]})
+    await pipeline.call("subscriptions", listener | {"name": "own", "event_types": ["shop.*"]})
+    await pipeline.edit("job", name="fetch")
+    changed = await pipeline.call("subscriptions/default/ends")
+    assert changed["filter"] == expression.replace("NAME", "fetch")
+    assert (await pipeline.call("subscriptions/default/own"))["filter"] == listener["filter"]
+
+
+async def test_a_name_that_another_job_keeps_stays_in_an_expression(pipeline):
+    await pipeline.add("load", "0 2 * * *")
+    await pipeline.add("load", "0 2 * * *", namespace="web")
+    listener = {"name": "ends", "url": TARGET, "event_types": ["chronos.job.*"]}
+    listener |= {"namespaces": ["default", "web"], "filter": "event.data.job == 'load'"}
+    await pipeline.call("subscriptions", listener)
+    assert "may no longer match" in await pipeline.edit("load", name="fetch")
+    assert (await pipeline.call("subscriptions/default/ends"))["filter"] == listener["filter"]
