@@ -11,7 +11,9 @@ import pytest
 import structlog
 from hypothesis.internal.conjecture import providers
 
+from app.config.data_home import FORMER_FOLDER
 from engine.core.authorities import CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE
+from engine.core.program import ROOT
 from tests.kit.certificates import Authority
 from tests.kit.cloud_isolation import isolate_cloud_credentials
 from tests.kit.cluster import Node
@@ -119,3 +121,13 @@ def background_analytics(request: pytest.FixtureRequest) -> None:
 def isolated_client_settings(tmp_path_factory):
     """Keep `chronosctl` away from the developer's own default cluster and logins."""
     os.environ["XDG_CONFIG_HOME"] = str(tmp_path_factory.mktemp("config"))
+    os.environ["XDG_DATA_HOME"] = str(tmp_path_factory.mktemp("data"))  # for sessions' fixtures
+
+
+@pytest.fixture(scope="module", autouse=True)
+def isolated_data_home(tmp_path_factory):
+    """Give each module its own default data directories, away from the developer's."""
+    for former in ("chronos-1", "worker", "cluster-1", "cluster-2", "cluster-3"):
+        if (folder := ROOT / FORMER_FOLDER / former).is_dir():
+            pytest.exit(f"a test would move {folder} away; start Chronos once, which moves it")
+    os.environ["XDG_DATA_HOME"] = str(tmp_path_factory.mktemp("data"))

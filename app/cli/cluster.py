@@ -11,19 +11,20 @@ from typing import Final
 
 import typer
 
+from app.config.data_home import claim_data_dir
 from app.config.load import Config, load_config
 from app.node.ports import free_ports
+from engine.core.errors import InvalidDocument
 from engine.core.program import program
 from engine.raft.membership import read_membership
 
-DATA: Final = Path("data/var")
 NODES: Final = 3
 
 
-def node_command(number: int, http: list[str], raft: list[str]) -> list[str]:
+def node_command(number: int, folder: Path, http: list[str], raft: list[str]) -> list[str]:
     """Return the command line for node `number` (from 0), given all nodes' addresses."""
     command = program("app.cli.serve", "serve", "--node-id", f"chronos-{number + 1}")
-    command += ["--data-dir", str(_folder(number)), "--http", http[number], "--raft", raft[number]]
+    command += ["--data-dir", str(folder), "--http", http[number], "--raft", raft[number]]
     for peer in (*raft[:number], *raft[number + 1 :]):
         command += ["--peer", peer]
     return command
@@ -47,16 +48,20 @@ def cluster() -> None:
     To see a failover, stop a node with `kill -9` and watch the Nodes page.
     """
     http, raft = free_ports("127.0.0.1:8080", NODES), free_ports("127.0.0.1:7000", NODES)
-    stored = [read_membership(_folder(number) / "raft").address for number in range(NODES)]
+    try:
+        folders = [claim_data_dir(f"cluster-{number + 1}") for number in range(NODES)]
+    except InvalidDocument as error:
+        typer.echo(f"chronos: {error}", err=True)
+        raise typer.Exit(1) from None
+    stored = [read_membership(folder / "raft").address for folder in folders]
     raft = stored if all(stored) else raft  # members are known by their addresses
     config = load_config(generated={})  # these nodes do not use the default data directory
     urls = [config.server.http.url(address) for address in http]
     environment = node_environment(config)
     processes = []
-    for number in range(NODES):
-        folder = _folder(number)
-        folder.mkdir(parents=True, exist_ok=True)
-        command = node_command(number, http, raft)
+    for number, folder in enumerate(folders):
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        command = node_command(number, folder, http, raft)
         with (folder / "node.log").open("ab") as log:
             node = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
         typer.echo(f"chronos-{number + 1} is pid {node.pid}, at {urls[number]}, in {folder}")
@@ -72,7 +77,3 @@ def cluster() -> None:
             process.terminate()
         for process in (console, *processes):
             process.wait()
-
-
-def _folder(number: int) -> Path:
-    return DATA / f"cluster-{number + 1}"

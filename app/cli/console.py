@@ -77,7 +77,7 @@ def console(
         if url is not None:
             environment[URL] = url
         elif data_dir is not None or not has_node_url():
-            folder = (data_dir or load_config().cluster.data_dir).resolve()
+            folder = (data_dir or load_config(opens_data=True).cluster.data_dir).resolve()
             environment |= {URL: "", "CHRONOS_CLUSTER__DATA_DIR": str(folder)}
         if commands is not None:
             _check_command_modes(commands, is_embedded=not environment[URL])

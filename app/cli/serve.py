@@ -132,7 +132,7 @@ def serve(
         cluster = flags.setdefault("cluster", {})
         cluster["standby"] = True
         cluster.setdefault("raft", {})["peers"] = []
-    settings = _load(config, flags, _issue_missing_certificate)
+    settings = _load(config, flags, _issue_missing_certificate, opens_data=True)
     # Import the node's many modules only here, so that checking settings stays fast. These objects
     # live as long as the process, and garbage collection among them would take a quarter of the
     # start-up time.
@@ -269,7 +269,8 @@ def _redact_urls(value: Any) -> Any:
 
 def configured_data_dir(config: Path | None, data_dir: Path | None) -> Path:
     """Return the node's data directory, given the values of `--config` and `--data-dir`."""
-    return _load(config, _flags(None, data_dir, None, None, None, None)).cluster.data_dir
+    flags = _flags(None, data_dir, None, None, None, None)
+    return _load(config, flags, opens_data=True).cluster.data_dir
 
 
 def _flags(
@@ -304,10 +305,14 @@ def _issue_missing_certificate(config: Config) -> None:
 
 
 def _load(
-    path: Path | None, flags: Mapping[str, Any], prepare: Callable[[Config], None] | None = None
+    path: Path | None,
+    flags: Mapping[str, Any],
+    prepare: Callable[[Config], None] | None = None,
+    *,
+    opens_data: bool = False,
 ) -> Config:
     try:
-        return load_config(path, flags, prepare=prepare)
+        return load_config(path, flags, prepare=prepare, opens_data=opens_data)
     except InvalidDocument as error:
         for problem in error.problems:
             typer.echo(f"chronos: {problem}", err=True)

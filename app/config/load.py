@@ -34,6 +34,7 @@ from app.config.auth import (
     OidcSettings,
 )
 from app.config.checks import find_setting_conflicts, with_default_auth
+from app.config.data_home import claim_data_dir, default_data_dir
 from app.config.environment import client_environment, has_node_url
 from app.config.generated import generated_settings, nested
 from app.config.node import PREFIX, Config
@@ -188,6 +189,7 @@ def load_config(
     may_lack: Collection[str] = (),
     prepare: Callable[[Config], None] | None = None,
     for_worker: bool = False,
+    opens_data: bool = False,
 ) -> Config:
     """Load and validate a node's settings.
 
@@ -198,6 +200,8 @@ def load_config(
         may_lack: the keys of required settings that the caller is about to generate.
         prepare: creates files that the settings name, before those files are checked.
         for_worker: whether to read only the file's section `worker`, if it has one.
+        opens_data: whether the caller uses the data directory. Unless a setting names it, a former
+            default directory is then moved first.
 
     Raises:
         InvalidDocument: has one Problem per error, with its dotted key and a suggestion.
@@ -222,7 +226,7 @@ def load_config(
             # Rename before merging, so that a source overrides the next under either name.
             return tuple(
                 InitSettingsSource(settings_cls, _with_current_names(model, source))
-                for source in (*sources, _generated_layer(sources, generated))
+                for source in (*sources, *_lowest_layers(sources, generated, opens_data))
             )
 
     try:
@@ -311,14 +315,18 @@ def parse_sections(settings: Mapping[str, Any]) -> Iterator[tuple[str, Section]]
             raise InvalidDocument([_problem(Config, detail) for detail in details]) from None
 
 
-def _generated_layer(
-    sources: list[dict[str, Any]], settings: Mapping[str, Any] | None
-) -> dict[str, Any]:
-    """Return the generated settings, without the secrets for which a source names a file."""
-    if settings is None:
-        data_dir = _lookup(sources, "cluster.data_dir") or ClusterSettings().data_dir
-        settings = generated_settings(Path(str(data_dir)))
-    return nested({key: settings[key] for key in settings if not _lookup(sources, f"{key}_file")})
+def _lowest_layers(
+    sources: list[dict[str, Any]], generated: Mapping[str, Any] | None, opens_data: bool
+) -> Iterator[dict[str, Any]]:
+    """Yield the default data directory if it needs a setting, and the settings generated in it."""
+    data_dir = _lookup(sources, "cluster.data_dir")
+    if data_dir is None:
+        data_dir = claim_data_dir() if opens_data else default_data_dir()
+        has_stayed = data_dir != default_data_dir()
+        yield {"cluster": {"data_dir": data_dir} if has_stayed else {}}
+    settings = generated_settings(Path(str(data_dir))) if generated is None else generated
+    # A secret for which a source names a file is left out.
+    yield nested({key: settings[key] for key in settings if not _lookup(sources, f"{key}_file")})
 
 
 def _lookup(sources: list[Any], key: str) -> Any:

@@ -17,6 +17,7 @@ from pydantic import (
     model_validator,
 )
 
+from app.config.data_home import default_data_dir
 from app.config.section import Section
 from app.config.setting_sources import with_secret
 from app.config.values import (
@@ -135,7 +136,7 @@ class ClusterSettings(Section):
     renamed: ClassVar[Mapping[str, str]] = {"held": "standby"}
 
     node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
-    data_dir: Path = Path("data/var/chronos-1")
+    data_dir: Path = Field(default_factory=default_data_dir)
     memory_limit: ByteSize | None = Field(default=None, ge=256 << 20)
     standby: bool = False
     absence_alarm_us: Duration = Field(default=MINUTE_US, alias="absence_alarm", ge=SECOND_US)

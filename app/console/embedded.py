@@ -21,7 +21,7 @@ from app.config.environment import DEFAULT_NODE_URL, node_environment, use_node
 from app.config.generated import generated_settings
 from app.config.load import HttpServerSettings, load_config
 from app.config.sections import ClusterSettings
-from app.node.datadir import default_backup_folder, running_node_address
+from app.node.datadir import default_backup_folders, running_node_address
 from app.node.ports import free_ports
 from engine.core.errors import InvalidDocument
 from engine.core.extras import missing_extra
@@ -75,7 +75,7 @@ class EmbeddedNode:
     def _supervise(self) -> None:
         """Keep a node running until the console exits. The child process ends with this thread."""
         try:
-            data_dir = self._root / load_config().cluster.data_dir
+            data_dir = self._root / load_config(opens_data=True).cluster.data_dir
             generated = generated_settings(data_dir)
             config = load_config(generated=generated)
         except InvalidDocument as error:
@@ -117,7 +117,7 @@ class EmbeddedNode:
         """Run the node until it or the console exits, and return whether it was ever healthy."""
         url = self._http.url(http)
         use_node(url)  # set early, because another program may be at the default address
-        data_dir.mkdir(parents=True, exist_ok=True)
+        data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
         log_file = data_dir / "node.log"
         parent = os.getpid()
         command = program("app.cli.serve", "serve", "--data-dir", str(data_dir))
@@ -169,7 +169,7 @@ def backup_folders_for(settings: ClusterSettings, data_dir: Path) -> tuple[Path,
     data_dir = data_dir.resolve()
     if "backup_folders" in settings.model_fields_set or not os.access(data_dir.parent, os.W_OK):
         return settings.backup_folders
-    return (default_backup_folder(data_dir),)
+    return default_backup_folders(data_dir)
 
 
 def print_notice(text: str) -> None:

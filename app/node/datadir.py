@@ -20,6 +20,7 @@ from typing import Any, Final
 import structlog
 
 from app.config import generated
+from app.config.data_home import MOVED_FROM, MOVED_NOTE, former_path
 from engine.core.errors import ChronosError, CorruptData
 from engine.core.files import open_atomically, sha256_of
 from engine.logs.store import FOLDER as RUN_LOGS
@@ -54,7 +55,10 @@ FROM_ARCHIVE: Final = "raft/from-archive"
 """File that exists while a node's data is nothing but the contents of a backup archive."""
 RUN_RESULTS: Final = (RUN_LOGS, "run-files", "run-work")
 """The folders of runs' logs, files and working directories. They are large, and in no backup."""
+GIT_IGNORE: Final = ".gitignore"
 NOT_REPLACED: Final = (
+    GIT_IGNORE,
+    MOVED_FROM,
     LOCK,
     KEYS,
     STAGING,
@@ -95,6 +99,13 @@ NODE_FILE_PATTERNS: Final = (
     ADMIN_PASSWORD,
 )
 """Patterns of the files that a node or worker, or its launcher, creates in the data directory."""
+OWN_FILE_PATTERNS: Final = (
+    *NODE_FILE_PATTERNS,
+    *(GIT_IGNORE, MOVED_FROM, STAGING, REPLACED),
+    *("code", "commands.lock", "left-commands", "boot-id", "adoption.json"),
+)
+"""Those patterns, and the ones of the files that stay when the machine joins another cluster."""
+_GIT_IGNORE_HEADING: Final = "# The data of Chronos, which includes keys and secrets.\n"
 GROUP_AND_OTHER_BITS: Final = stat.S_IRWXG | stat.S_IRWXO
 
 
@@ -118,6 +129,23 @@ def set_private_umask() -> None:
     os.umask(GROUP_AND_OTHER_BITS)
 
 
+def _is_own(path: Path) -> bool:
+    return any(fnmatch(path.name, pattern) for pattern in OWN_FILE_PATTERNS)
+
+
+def hide_from_git(data_dir: Path) -> None:
+    """Have Git ignore a data directory, or only Chronos's files if it also has others."""
+    ignore_file = data_dir / GIT_IGNORE
+    with contextlib.suppress(OSError):  # a node can start on a full disk
+        rules = ignore_file.read_text("utf-8", "replace") if ignore_file.exists() else ""
+        if _GIT_IGNORE_HEADING in rules:
+            return
+        is_shared = rules or not all(map(_is_own, data_dir.iterdir()))
+        own = [f"/{pattern}" for pattern in OWN_FILE_PATTERNS if pattern != GIT_IGNORE]
+        with ignore_file.open("a", encoding="utf-8") as file:
+            file.write("\n" + _GIT_IGNORE_HEADING + "\n".join(own if is_shared else ["*"]) + "\n")
+
+
 def restrict_permissions(data_dir: Path) -> None:
     """Remove group and other permissions from a node's files, where that is permitted.
 
@@ -127,13 +155,11 @@ def restrict_permissions(data_dir: Path) -> None:
     """
     refused: list[str] = []
     entries = list(data_dir.iterdir())
-    node_files = [
-        path for path in entries if any(fnmatch(path.name, name) for name in NODE_FILE_PATTERNS)
-    ]
+    node_files = [path for path in entries if _is_own(path)]
     within = [
         inner
         for path in node_files
-        if path.is_dir() and path.name not in RUN_RESULTS
+        if path.is_dir() and path.name not in (*RUN_RESULTS, "code")
         for inner in path.rglob("*")
     ]
     for path in (*([data_dir] if len(node_files) == len(entries) else []), *node_files, *within):
@@ -169,7 +195,7 @@ def lock_data_dir(data_dir: Path, address: str = "") -> Iterator[None]:
         data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
         lock = (data_dir / LOCK).open("a")  # closed below
     except OSError as error:
-        reason = "is a file" if data_dir.is_file() else f"cannot be written: {error.strerror}"
+        reason = _describe_file(data_dir) or f"cannot be written: {error.strerror}"
         raise DataDirUnwritable(f"cluster.data_dir {data_dir} {reason}") from error
     with lock:
         try:
@@ -178,6 +204,7 @@ def lock_data_dir(data_dir: Path, address: str = "") -> Iterator[None]:
             raise DataDirBusy(
                 f"the data directory {data_dir} is in use by another process"
             ) from error
+        hide_from_git(data_dir)
         restrict_permissions(data_dir)
         # Writing in place needs no new block, so a node can still start on a full disk.
         with contextlib.suppress(OSError), (data_dir / LOCK).open("r+b", buffering=0) as file:
@@ -185,10 +212,25 @@ def lock_data_dir(data_dir: Path, address: str = "") -> Iterator[None]:
         yield
 
 
-def default_backup_folder(data_dir: Path) -> Path:
-    """Return the folder beside a data directory in which an embedded node may store backups."""
-    data_dir = data_dir.resolve()
-    return data_dir.parent / f"{data_dir.name}-backups"
+def _describe_file(path: Path) -> str:
+    """Return what is wrong with a data directory that is a file, or "" if it is none."""
+    with contextlib.suppress(OSError), path.open(errors="replace") as file:
+        note = file.readline(4096).strip()
+        if note.startswith(MOVED_NOTE):
+            return f"has moved to {note.removeprefix(MOVED_NOTE)}, which is the default"
+        return "is a file"
+    return ""
+
+
+def default_backup_folders(data_dir: Path) -> tuple[Path, ...]:
+    """Return the folder beside a data directory in which an embedded node may store backups.
+
+    If the directory was moved, its backups may still name the folder beside its former path.
+    """
+    folders = [Path(f"{data_dir.resolve()}-backups")]
+    if (former := former_path(data_dir)) and Path(f"{former}-backups").is_dir():
+        folders.append(Path(f"{former}-backups"))
+    return tuple(folders)
 
 
 def running_node_address(data_dir: Path) -> str | None:
@@ -199,7 +241,7 @@ def running_node_address(data_dir: Path) -> str | None:
                 fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
             except OSError:
                 return lock.read()
-    except FileNotFoundError:
+    except (FileNotFoundError, NotADirectoryError):
         pass
     return None
 

@@ -263,7 +263,12 @@ class Node:
             self._hang_detector.start()
             # Any earlier, it would export an incomplete set of jobs while the log is being read.
             self.history.set_jobs_source(CurrentJobs(replication.view, replication.clock))
-            log.info("node started", node=self.id, http=self._registration.http_address)
+            log.info(
+                "node started",
+                node=self.id,
+                http=self._registration.http_address,
+                data_dir=str(self.history.data_dir.absolute()),
+            )
             yield
         finally:
             log.info("node is stopping", node=self.id)

@@ -107,6 +107,7 @@ def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Inst
         environment = {name: value for name, value in os.environ.items() if "CHRONOS" not in name}
         environment |= {
             "PYTHONPATH": str(folder),
+            "XDG_DATA_HOME": str(folder / "share"),
             "CHRONOS_SERVER__HTTP__ADDRESS": f"127.0.0.1:{http.getsockname()[1]}",
             "CHRONOS_CLUSTER__RAFT__ADDRESS": f"127.0.0.1:{raft.getsockname()[1]}",
         }
@@ -129,9 +130,9 @@ def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Inst
             process.wait(PATIENCE_S)
 
 
-def test_the_embedded_node_stores_data_in_the_working_directory(used: Installation) -> None:
-    assert str(used.folder / "data" / "var" / "chronos-1") in used.output
-    assert (used.folder / "data" / "var" / "chronos-1" / "raft").is_dir()
+def test_the_embedded_node_stores_data_in_the_users_data_directory(used: Installation) -> None:
+    assert str(used.folder / "share" / "chronos" / "chronos-1") in used.output
+    assert (used.folder / "share" / "chronos" / "chronos-1" / "raft").is_dir()
 
 
 def test_templates_queries_and_the_demo_are_packaged(used: Installation) -> None:
@@ -161,7 +162,7 @@ def test_the_console_draws_its_pages_with_its_own_fonts_and_logo(used: Installat
 
 
 def test_a_missing_extra_is_named_in_the_log(used: Installation) -> None:
-    log = (used.folder / "data" / "var" / "chronos-1" / "node.log").read_text()
+    log = (used.folder / "share" / "chronos" / "chronos-1" / "node.log").read_text()
     assert "chronos-cron[analytics]" in log
 
 

@@ -50,6 +50,7 @@ def chronos(request, environment, tmp_path_factory):
     console, http, raft = (f"127.0.0.1:{port}" for port in free_ports(3))
     variables = {name: value for name, value in os.environ.items() if "CHRONOS" not in name}
     variables |= {
+        "XDG_DATA_HOME": str(folder / "share"),
         "CHRONOS_SERVER__HTTP__ADDRESS": http,
         "CHRONOS_CLUSTER__RAFT__ADDRESS": raft,
         "CHRONOS_DISPATCHER__HTTP__CA_FILE": str(authority.file),
@@ -60,7 +61,7 @@ def chronos(request, environment, tmp_path_factory):
     log_file = folder / "console.log"
     with log_file.open("wb") as log:
         process = subprocess.Popen(command, cwd=folder, env=variables, stdout=log, stderr=log)
-    node = Node("chronos-1", folder / "data/var/chronos-1", http, raft)
+    node = Node("chronos-1", folder / "share/chronos/chronos-1", http, raft)
 
     def has_started():
         assert process.poll() is None, log_file.read_text()

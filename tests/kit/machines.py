@@ -55,7 +55,10 @@ class Machine(Node):
     def start(self) -> Self:
         assert self.process is None
         self.home.mkdir(parents=True, exist_ok=True)
-        variables = {"XDG_CONFIG_HOME": str(self.home / "config")}
+        variables = {
+            "XDG_CONFIG_HOME": str(self.home / "config"),
+            "XDG_DATA_HOME": str(self.home / "share"),
+        }
         with (self.home / "output.log").open("wb") as log:
             if self.forks and self.source == ROOT:
                 variables |= self.environment

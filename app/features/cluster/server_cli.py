@@ -32,7 +32,8 @@ def recover(
     It keeps the jobs and history that this node has. Other nodes then join it.
     """
     with report_errors():
-        settings = load_config(config, {"cluster": {"data_dir": data_dir}} if data_dir else {})
+        flags = {"cluster": {"data_dir": data_dir}} if data_dir else {}
+        settings = load_config(config, flags, opens_data=True)
         cluster_id = _recover(settings, force=force).cluster_id
     typer.echo(
         f"{settings.cluster.data_dir} is now the only node of the new cluster {cluster_id}. "

@@ -7,6 +7,7 @@ written last, so that repeating an interrupted command completes it.
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import secrets
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -20,6 +21,7 @@ from app.cli.session import allow_interrupt
 from app.client.connection import authority_file, save_authority
 from app.config import generated
 from app.config.certificates import create_ca, renew_certificate
+from app.config.data_home import FORMER_FOLDER, NODE, claim_data_dir, default_data_dir
 from app.config.environment import machine_name, user_config_dir
 from app.config.generated import (
     CERTIFICATE_KEYS,
@@ -72,6 +74,15 @@ class NodeOptions:
             flags[HTTP] = self.http or _with_host(self.host, config.server.http.address)
             flags[RAFT] = self.raft or _with_host(self.host, config.cluster.raft.address)
         return self._load(flags, settings)
+
+    def with_data_claimed(self) -> NodeOptions:
+        """Move a former default data directory, and return options that find the data."""
+        if "data_dir" in self.load(self.new_settings()).cluster.model_fields_set:
+            return self
+        claimed = claim_data_dir()
+        return (
+            self if claimed == default_data_dir() else dataclasses.replace(self, data_dir=claimed)
+        )
 
     def _load(self, flags: dict[str, Any], settings: dict[str, Any] | None) -> Config:
         overrides = nested(flags | {"cluster.data_dir": self.data_dir})
@@ -143,9 +154,10 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
         )
     if config.auth.type == "none":
         raise SetupError("chronos init turns on logins; remove the setting auth.type: none")
-    if not data_dir.is_absolute():
+    is_default = "data_dir" not in config.cluster.model_fields_set
+    if is_default or not data_dir.is_absolute():
         try:
-            check_other_cluster(config, f"*/{data_dir}")
+            check_other_cluster(config, f"*/{FORMER_FOLDER / NODE if is_default else data_dir}")
         except SetupError as error:  # the user may be in the wrong directory, or want a new cluster
             allow_interrupt(f"{error}\nthis command creates that empty cluster")
     check_ports(config)
@@ -157,8 +169,8 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
             f"has used this address. Its CA stays in {saved_ca}. To start that cluster instead, "
             "stop this one, and name its directory with --data-dir"
         )
-    if (backups := datadir.default_backup_folder(data_dir)).is_dir():
-        settings.setdefault("cluster.backup_folders", [str(backups)])
+    if backups := [str(path) for path in datadir.default_backup_folders(data_dir) if path.is_dir()]:
+        settings.setdefault("cluster.backup_folders", backups)
     with datadir.lock_data_dir(data_dir):
         _record_setup(config, settings[SECRET])
         if not (config.server.http.tls.files or (data_dir / generated.CA_CERTIFICATE).exists()):

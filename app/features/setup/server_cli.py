@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from app.cli.serve import ConfigFile, DataDir, Http, NodeId, Raft, report_errors, serve
+from app.config.data_home import WORKER, claim_data_dir
 from app.config.generated import CA_KEY
 from app.config.load import Config, worker_data_dir
 from app.features.setup.protocol import SetupError, Token
 from app.features.setup.systemd import require_systemd
-from app.features.workers.agent_cli import DATA, Commands, Labels, Users, worker
+from app.features.workers.agent_cli import Commands, Labels, Users, worker
 from app.node.terminal_libraries import skip_terminal_libraries
 
 if TYPE_CHECKING:
@@ -65,6 +66,7 @@ def init(
         if service:
             _install_node(options, None, with_worker, users=users)
             return
+        options = options.with_data_claimed()
         settings = init_node(options)
         if no_start:
             typer.echo(trust_text(options.load(None)), nl=False, err=True)
@@ -154,7 +156,8 @@ def join(
                     users=users,
                 )
             else:
-                _start_node(join_node(options, parsed, replace=replace), no_start=no_start)
+                joined = join_node(options.with_data_claimed(), parsed, replace=replace)
+                _start_node(joined, no_start=no_start)
             return
         from app.features.setup.worker_setup import WorkerSetup, join_worker, service_data_dir
 
@@ -163,7 +166,9 @@ def join(
                 "--voter, --wait-for-third, --address, --http and --raft need a node token, not a "
                 "worker token"
             )
-        data_dir = data_dir or (service_data_dir() if service else worker_data_dir(config) or DATA)
+        if data_dir is None and service:
+            data_dir = service_data_dir()
+        data_dir = data_dir or worker_data_dir(config) or claim_data_dir(WORKER)
         setup = WorkerSetup(data_dir.absolute(), config, name, labels, commands, users)
         if service:
             setup.install(parsed, replace=replace)

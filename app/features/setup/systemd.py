@@ -69,7 +69,7 @@ class SystemService:
         self._drop_in_file = system_path(f"etc/systemd/system/{name}.service.d/00-machine.conf")
         self._check_installed_unit()
         self.config.missing(self._settings())  # refuses a contradiction
-        names = {path.name for path in data_dir.glob("*")} - {"lost+found"}
+        names = {path.name for path in data_dir.glob("*")} - {"lost+found", ".gitignore"}
         if names and names.isdisjoint({"raft", "setup", "ended.jsonl"}) and names != {"lock"}:
             raise SetupError(
                 f"{data_dir} has other files, which the service would own; choose an empty "

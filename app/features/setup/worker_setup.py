@@ -121,6 +121,7 @@ def join_worker(
     allowed = options.allowed_commands()
     name = options.name or worker.get("name") or machine_name()
     Journal(data_dir).close()  # fails if the directory is unwritable or in use
+    datadir.hide_from_git(data_dir)
     if not keeps_key and worker.get("token_name") != token.name:
         key, authority = new_key_secret(), own_authority(request_join(token))
         replace = replace or name == worker.get("name")

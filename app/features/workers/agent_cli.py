@@ -8,6 +8,7 @@ from typing import Annotated, Final
 
 import typer
 
+from app.config import data_home
 from app.config.environment import client_environment, machine_name, service_directory
 from app.config.generated import COMMAND_MODES, WORKER, generated_settings, nested, read_generated
 from app.config.load import Config, load_config, worker_data_dir
@@ -15,7 +16,6 @@ from app.config.service_defaults import unconfigured_worker_directory
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, Problem
 
-DATA: Final = Path("data/var/worker")
 REFUSED: Final = 1
 WRONG_USAGE: Final = 2
 
@@ -72,9 +72,10 @@ Concurrency = Annotated[
 Places = Annotated[int, typer.Option("--places", min=1, hidden=True)]
 """The former name of `--concurrency`."""
 DataDir = Annotated[
-    Path,
+    Path | None,
     typer.Option(
         "--data-dir",
+        show_default="~/.local/share/chronos/worker",
         help="Directory in which results are stored until the cluster has received them.",
     ),
 ]
@@ -100,7 +101,7 @@ def worker(
     users: Users = None,
     concurrency: Concurrency = None,
     places: Places = CONCURRENCY,
-    data_dir: DataDir = DATA,
+    data_dir: DataDir = None,
     grace: Grace = "30s",
     config: ConfigFile = None,
     discover_nodes: DiscoverNodes = False,
@@ -113,11 +114,15 @@ def worker(
     try:
         flags = nested({COMMAND_MODES: commands, "dispatcher.commands.users": users})
         defaults = {}
-        if not _is_given(context, "data_dir"):
+        if data_dir is None:
             if directory := unconfigured_worker_directory(config):
                 config, data_dir, defaults = None, directory, {COMMAND_MODES: "host"}
             else:
-                data_dir = worker_data_dir(config) or service_directory() or data_dir
+                data_dir = (
+                    worker_data_dir(config)
+                    or service_directory()
+                    or data_home.claim_data_dir(data_home.WORKER)
+                )
         stored = defaults | generated_settings(data_dir)
         allowed = load_config(config, flags, generated=stored, for_worker=True)
         joined = read_generated(data_dir / WORKER)

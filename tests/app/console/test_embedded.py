@@ -21,6 +21,11 @@ pytestmark = pytest.mark.slow
 NODE = b'{"success": true, "data": {"status": "healthy", "node_id": "chronos-1"}, "error": null}'
 
 
+@pytest.fixture(autouse=True)
+def data_home(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path / "data"))
+
+
 @pytest.fixture
 def server() -> Iterator[tuple[str, list[bytes]]]:
     """A server's address, and a list holding its response body."""
@@ -91,7 +96,7 @@ def test_second_console_uses_the_first_node_and_takes_over_when_it_stops(
         wait_for(lambda: "with data and log in" in capsys.readouterr().err)
         url = os.environ["CHRONOS_URL"]
         folders = httpx.get(f"{url}/api/v1/backups/-/folders", timeout=60).json()["data"]
-        assert folders["on_data_disk"] == [str(tmp_path / "data/var/chronos-1-backups")]
+        assert folders["on_data_disk"] == [str(tmp_path / "data/chronos/chronos-1-backups")]
         second.start()
         assert "which is already running" in capsys.readouterr().err
         assert os.environ["CHRONOS_URL"] == url

@@ -59,7 +59,7 @@ def test_unusable_options(refusal, monkeypatch):
 
 
 def test_init_from_another_directory(host, init, refusal, monkeypatch):
-    assert init("--no-start").exit_code == 0
+    assert init("--no-start --data-dir data/var/chronos-1").exit_code == 0
     (saved,) = host.root.glob("config/chronos/authorities/*")
     authority = saved.read_text()
     os.chdir("var")
@@ -71,7 +71,7 @@ def test_init_from_another_directory(host, init, refusal, monkeypatch):
     assert "warning: creating an empty cluster" in init("--no-start").output
     assert "warning" not in init("--no-start").output
     assert authority in saved.read_text()
-    shutil.rmtree("data")
+    shutil.rmtree(host.root / "share")
     assert init("--no-start").exit_code == 0
 
 

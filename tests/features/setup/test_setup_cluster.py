@@ -49,7 +49,9 @@ def test_the_manual_reaches_three_nodes_and_a_worker_in_five_commands(site, tmp_
         machine.run(*arguments, *(() if machine is worker else machine.identity()))
         first.wait_for_output("To add workers")
     login = lines[4].replace("10.0.0.1:8080", first.http)
-    assert "is logged in" in shell(first, login.replace("data/var/chronos-1", str(first.data_dir)))
+    assert "is logged in" in shell(
+        first, login.replace("~/.local/share/chronos/chronos-1", str(first.data_dir))
+    )
     first.log_in((first.data_dir / "admin-password").read_text().strip())
     second.wait_until_healthy()
     third.wait_until_healthy()

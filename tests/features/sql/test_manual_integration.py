@@ -54,7 +54,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
 def examples(page: str, language: str, node: Node) -> list[str]:
     text = (ROOT / "docs" / "monitoring" / page).read_text(encoding="utf-8")
     text = text.replace("127.0.0.1:8080", node.http).replace(
-        "data/var/chronos-1", str(node.data_dir)
+        "~/.local/share/chronos/chronos-1", str(node.data_dir)
     )
     return re.findall(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
 

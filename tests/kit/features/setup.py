@@ -19,6 +19,7 @@ def shell(machine, line):
     variables = {
         "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
         "XDG_CONFIG_HOME": str(machine.home / "config"),
+        "XDG_DATA_HOME": str(machine.home / "share"),
         "CHRONOS_URL": machine.url,
     }
     result = subprocess.run(

@@ -27,6 +27,7 @@ class Host:
         self.state = root / "run/systemd/system"
         self.environment = {
             "PATH": f"{root}/bin:{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "XDG_DATA_HOME": str(root / "share"),
             "XDG_CONFIG_HOME": str(root / "config"),
             "CHRONOS_SERVICE_ROOT": str(root),
             "CHRONOS_SERVICE_USER": user,

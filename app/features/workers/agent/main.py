@@ -28,6 +28,7 @@ from app.features.workers.agent.supervisor import (
     systemd_kills_commands,
 )
 from app.features.workers.agent.transfers import WorkerTransfers
+from app.node.datadir import hide_from_git, restrict_permissions
 from app.node.logs import reopen_logs
 from app.sdk import SDK_FOLDER
 from engine.core.clock import SystemClock
@@ -86,6 +87,9 @@ def serve(options: WorkerOptions) -> int:
         importlib.import_module(module)
     journal = Journal(options.data_dir)
     try:
+        hide_from_git(options.data_dir)
+        restrict_permissions(options.data_dir)
+        log.info("worker started", worker=options.name, data_dir=str(options.data_dir.absolute()))
         return asyncio.run(_serve(options, journal))
     finally:
         journal.close()
