@@ -75,8 +75,8 @@ def create_app(services: Services) -> FastAPI:
     guard_policy = ApiPolicy(services)
 
     @app.get(exposure.PATH, include_in_schema=False)
-    async def report_exposure(local: bool = False) -> Response:
-        return answer((await guard_policy.exposure(local=local))._asdict())
+    async def report_exposure() -> Response:
+        return answer(guard_policy.exposure()._asdict())
 
     declared = [
         (feature, routes)
@@ -98,6 +98,7 @@ def create_app(services: Services) -> FastAPI:
         settings=services.config.auth,
         callers=services.callers,
         also_open=open_paths,
+        trusts=guard_policy.trusts,
     )
     if limits.are_on:
         app.add_middleware(AddressRateLimitMiddleware, limits=limits, clock=services.clock)

@@ -31,13 +31,12 @@ def node_command(number: int, folder: Path, http: list[str], raft: list[str]) ->
 
 
 def node_environment(config: Config) -> dict[str, str]:
-    """Return the nodes' environment, adding a random Raft secret if one is needed.
+    """Return the nodes' environment, with a random Raft secret if they have none.
 
-    It is needed if the nodes run commands and have no secret. Without one, another user of the
-    machine could pose as a node and have commands run.
+    Without one, another user of the machine could pose as a node.
     """
     environment = dict(os.environ)
-    if config.dispatcher.runs_commands and not config.cluster.raft.secret:
+    if not config.cluster.raft.secret:
         environment["CHRONOS_CLUSTER__RAFT__SECRET"] = secrets.token_urlsafe()
     return environment
 

@@ -19,7 +19,7 @@ class FrontendPolicy(Policy):
     """Request guard policy of the MCP server, and base class of the console's policy.
 
     The node sees all calls from such a server as coming from the user who runs it. The server
-    therefore refuses the users whose changes the node would refuse.
+    therefore refuses the users that the node would refuse.
     """
 
     origin_hint = "call this server from a program, not from a web page"
@@ -50,14 +50,14 @@ class FrontendPolicy(Policy):
         if self._last is not None and now_us < self._valid_until_us:
             return self._last
         url = await choose_node(self._node_url())
-        reported = await fetch_exposure(url, connection_options(url), local=False)
+        reported = await fetch_exposure(url, connection_options(url))
         if reported is not None:
             self._last = reported
         elif self._last is None:
             # Only a node on loopback can run without authentication.
             is_remote = not is_this_machine(url)
             self._last = Exposure(authenticates=is_remote, restricted=not is_remote)
-        elif not self._last.authenticates:  # the node may be restarting with command jobs enabled
+        elif not self._last.authenticates:  # the node may be restarting with fewer trusted users
             self._last = self._last._replace(restricted=True)
         self._valid_until_us = now_us + (CACHE_US if self._last.authenticates else 0)
         return self._last

@@ -98,8 +98,8 @@ class AuthSettings(Section):
     """Whether the API is open to everyone or requires an API key or a session.
 
     `none` is refused unless every listener is on loopback. If `type` is not set, a node that
-    listens on other addresses requires authentication. With `none`, a cluster that can run commands
-    accepts changes only from the node's own user, root and `trusted_users`.
+    listens on other addresses requires authentication. With `none`, only the node's own user,
+    root and `trusted_users` can read or change anything.
     """
 
     type: Literal["none", "api_key"] = "none"

@@ -1,4 +1,4 @@
-"""The exposure of a node to callers without credentials, as reported to consoles and peers."""
+"""The exposure of a node to callers without credentials, as reported to consoles."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class Exposure(NamedTuple):
 
     Attributes:
         authenticates: whether callers need credentials.
-        restricted: whether only trusted users may make changes, because it runs commands.
+        restricted: whether only trusted users may use it, because it has no logins.
         trusted_uids: the node's own user and those in `auth.trusted_users`.
     """
 
@@ -25,18 +25,17 @@ class Exposure(NamedTuple):
     trusted_uids: tuple[int, ...] = ()
 
 
-async def fetch_exposure(url: str, options: dict[str, Any], *, local: bool) -> Exposure | None:
+async def fetch_exposure(url: str, options: dict[str, Any]) -> Exposure | None:
     """Fetch a node's exposure settings, or return None if it gives no usable response.
 
     Args:
         url: the node's base URL.
         options: options for httpx, such as the certificates to trust.
-        local: whether the node should ignore the other members of its cluster.
     """
     with suppress(httpx.HTTPError, ValueError, LookupError, TypeError):
         async with httpx.AsyncClient(timeout=TIMEOUT_S, **options) as client:
-            response = await client.get(url.rstrip("/") + PATH, params={"local": local})
-        if response.status_code == httpx.codes.UNAUTHORIZED:  # a release without this route
+            response = await client.get(url.rstrip("/") + PATH)
+        if response.status_code == httpx.codes.UNAUTHORIZED:  # a proxy in front of the node
             return Exposure(authenticates=True, restricted=False)
         data = response.raise_for_status().json()["data"]
         return Exposure(data["authenticates"], data["restricted"], tuple(data["trusted_uids"]))

@@ -21,6 +21,8 @@ from app.request_guard.rules import (
     check_user,
 )
 
+PEER_UID: Final = "chronos.peer_uid"
+"""The scope key of `Request.peer_uid`."""
 POLICY_VIOLATION: Final = 1008
 """The WebSocket close code for a policy violation."""
 
@@ -65,6 +67,7 @@ class RequestGuard:
             port,
             partial(self._peer_uid, scope, receive, port),
         )
+        scope[PEER_UID] = request.peer_uid
 
         def send_unframed(message: Message) -> Awaitable[None]:
             if message["type"] == "http.response.start":
@@ -82,7 +85,7 @@ class RequestGuard:
     async def _receive_checked(self, request: Request, receive: Receive, send: Send) -> Message:
         """Receive a WebSocket message, and close the socket if its user is no longer allowed.
 
-        The user is checked for each message, because the node may have started to run commands.
+        The user is checked for each message, because the node may restart with other settings.
         """
         message = await receive()
         if message["type"] == "websocket.receive" and await check_user(request, self._policy):

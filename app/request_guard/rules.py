@@ -213,14 +213,14 @@ def is_public_name(name: str) -> bool:
 
 
 async def check_user(request: Request, policy: Policy) -> Rejection | None:
-    """Refuse other users of this machine where they could run commands as the node's user."""
+    """Refuse other users of this machine, unless they are trusted or have to log in."""
     if policy.is_open_to_any_user(request):
         return None
     uid = request.peer_uid()
     if uid in (ROOT_UID, os.geteuid()) or await policy.accepts_user(request):
         return None
     user = "an unidentified user" if uid is None else f"another user (uid {uid})"
-    reason = f"is from {user}, and the node may run commands without authentication"
+    reason = f"is from {user}, and the node has no logins"
     hint = "set auth.type to api_key, or add the user to the node's auth.trusted_users"
     if uid is None:
         hint += ' (only "*", which trusts everyone, matches an unidentified user)'

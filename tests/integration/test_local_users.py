@@ -1,4 +1,4 @@
-"""Tests that another OS user cannot run commands on a node that has no authentication."""
+"""Tests that another OS user can neither read nor change a node that has no authentication."""
 
 import json
 import os
@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from tests.kit.cluster import PATIENCE_S, ROOT, Cluster, free_ports, wait_for
+from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, free_ports, wait_for
 from tests.kit.console import console_of
 from tests.kit.programs import require_program, require_root
 
@@ -26,7 +26,7 @@ def node(tmp_path_factory):
     require_root()
     require_program("curl")
     folder = tmp_path_factory.mktemp("users")
-    (folder / "config.json").write_text('{"dispatcher": {"commands": {"modes": ["host"]}}}')
+    (folder / "config.json").write_text('{"auth": {"trusted_users": ["daemon"]}}')
     cluster = Cluster(folder, 1)
     cluster.nodes[0].flags = ("--config", str(folder / "config.json"))
     yield cluster.start().nodes[0]
@@ -49,9 +49,8 @@ def forged_forwarding(url):
     return connection, ("-H", f"X-Forwarded-For: 127.0.0.1:{connection.getsockname()[1]}")
 
 
-def test_the_api_is_read_only_for_another_user(node):
-    dispatch = {"type": "command", "command": {"run": "true"}}
-    job = ("-d", json.dumps({"name": "a", "schedule": "@yearly", "dispatch": dispatch}))
+def test_the_api_refuses_another_user(node):
+    job = ("-d", json.dumps({"name": "a", "schedule": "@yearly", "url": f"{node.url}/echo"}))
     jobs = f"{node.url}/api/v1/jobs"
     connection, forged = forged_forwarding(node.url)
     with connection:
@@ -61,8 +60,16 @@ def test_the_api_is_read_only_for_another_user(node):
     trigger = (f"{jobs}/default/a/trigger", "-X", "POST")
     assert (status(OTHER, *trigger), status(None, *trigger)) == (403, 202)
     assert status(OTHER, f"{node.url}/api/v1/rooms/job/a", *HANDSHAKE) == 403
-    for path in ("/health", "/metrics", "/api/v1/jobs"):
+    for url in (jobs, f"{jobs}/default/a", f"{node.url}/api/v1/executions"):
+        assert [status(user, url) for user in (OTHER, "daemon", None)] == [403, 200, 200]
+    for path in ("/health", "/metrics"):
         assert status(OTHER, node.url + path) == 200
+    assert not node.data_dir.stat().st_mode & 0o077
+
+
+def test_another_user_can_ping(node):
+    check = HTTP.post(f"{node.url}/api/v3/checks/", json={"name": "backup"}).json()
+    assert status(OTHER, check["ping_url"]) == 200
 
 
 def test_the_console_refuses_another_user(node, tmp_path):
@@ -72,7 +79,7 @@ def test_the_console_refuses_another_user(node, tmp_path):
             stream = f"{console.url}/_stcore/stream"
             assert status(OTHER, stream, *HANDSHAKE) == 403
             assert status(OTHER, stream, *HANDSHAKE, *forged) == 403
-        assert (status(OTHER, console.url), status(None, console.url)) == (403, 200)
+        assert [status(user, console.url) for user in (OTHER, "daemon", None)] == [403, 200, 200]
         assert status(OTHER, f"{console.url}/_stcore/health") == 200
 
 

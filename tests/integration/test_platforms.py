@@ -55,8 +55,6 @@ def chronos(request, environment, tmp_path_factory):
         "CHRONOS_CLUSTER__RAFT__ADDRESS": raft,
         "CHRONOS_DISPATCHER__HTTP__CA_FILE": str(authority.file),
     }
-    if request.param == "posix":
-        variables["CHRONOS_AUTH__TRUSTED_USERS"] = "*"
     command = [environment / "bin/chronos", "console", "--http", console, "--commands", "host"]
     log_file = folder / "console.log"
     with log_file.open("wb") as log:

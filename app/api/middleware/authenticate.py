@@ -1,13 +1,13 @@
 """Identifies the caller and stores it in the scope as `chronos.actor`, or responds with 401.
 
-Without authentication every caller has full access. The request guard has by then refused the
-requests of foreign web pages and of other local users.
+Without authentication, trusted local users have full access. The request guard has by then refused
+foreign web pages, and other local users on every path that needs a key.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Awaitable, Collection
+from collections.abc import Awaitable, Callable, Collection
 from dataclasses import replace
 from functools import cache
 from typing import Final
@@ -25,6 +25,7 @@ from app.auth.jwks import Untrusted
 from app.config.load import AuthSettings
 from app.feature import features
 from app.request_guard import exposure
+from app.request_guard.middleware import PEER_UID
 from app.request_guard.rules import is_cross_site
 from engine.core.errors import Problem
 from engine.core.hosts import is_loopback_ip
@@ -69,6 +70,7 @@ class Authenticate:
     Args:
         settings: the authentication settings.
         callers: resolves credentials to callers.
+        trusts: returns whether a local user has full access without authentication.
         also_open: additional paths that need no API key.
     """
 
@@ -78,12 +80,14 @@ class Authenticate:
         *,
         settings: AuthSettings,
         callers: Callers,
+        trusts: Callable[[int | None], bool],
         also_open: Collection[str | re.Pattern[str]] = (),
     ):
         self.app = app
         self.settings = settings
         self._open = PublicPaths(also_open)
         self._callers = callers
+        self._trusts = trusts
 
     def __call__(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
         """Pass the request on with its caller, or respond with 401."""
@@ -91,11 +95,15 @@ class Authenticate:
             return self.app(scope, receive, send)
         address = str((scope.get("client") or ("",))[0])
         if self.settings.type == "none":
-            scope["chronos.actor"] = Caller(
-                _claimed_actor(scope) or ANONYMOUS, FULL_ACCESS, address
-            )
+            scope["chronos.actor"] = self._local_caller(scope, address)
             return self.app(scope, receive, send)
         return self._authenticate(scope, receive, send, address)
+
+    def _local_caller(self, scope: Scope, address: str) -> Caller:
+        """Return the caller of a node without authentication."""
+        if not self._trusts(scope[PEER_UID]()) and is_open(scope["path"]):
+            return Caller(ANONYMOUS, Access(), address)  # as on a node with logins
+        return Caller(_claimed_actor(scope) or ANONYMOUS, FULL_ACCESS, address)
 
     async def _authenticate(self, scope: Scope, receive: Receive, send: Send, address: str) -> None:
         headers = Headers(scope=scope)

@@ -1,10 +1,13 @@
-"""Finds the user at the other end of a TCP connection within this machine (Linux only)."""
+"""Finds the user at the other end of a TCP connection within this machine."""
 
 from __future__ import annotations
 
 import ipaddress
+import os
+import shutil
 import socket
 import struct
+import subprocess
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -13,7 +16,10 @@ _SOCK_DIAG_BY_FAMILY: Final = 20
 _NLM_F_REQUEST: Final = 1
 _ANY: Final = 0xFFFFFFFF
 """As a state mask, every TCP state; as a cookie, no particular socket."""
+_TCP_ESTABLISHED: Final = 1
 _TCP_LISTEN: Final = 10
+_LSOF_PATH: Final = "/usr/sbin:/usr/bin:/usr/local/sbin"
+_LSOF_TIMEOUT_S: Final = 5.0
 _HEADER: Final = struct.Struct("=IHHII")
 """`struct nlmsghdr`: length, type, flags, sequence number and port ID."""
 _RESPONSE: Final = struct.Struct("=xB62xII")
@@ -38,7 +44,7 @@ def peer_uid(connection: socket.socket) -> int | None:
     """Return the uid that owns the other end of a connection, or None if it is unknown.
 
     It is unknown when the peer is on another machine, is in another network namespace, or has
-    already closed its socket, and on systems other than Linux.
+    already closed its socket. On systems other than Linux, only root can identify other users.
     """
     if connection.family not in (socket.AF_INET, socket.AF_INET6):
         return None
@@ -47,10 +53,11 @@ def peer_uid(connection: socket.socket) -> int | None:
         local = _endpoint(*connection.getsockname()[:2])
         entry = _query_netlink(peer, local)
         if entry is None and _query_netlink(local, peer) is None:  # sock_diag is unavailable
-            entry = _search_proc(peer, local)
+            search = _search_proc if os.path.exists("/proc/net/tcp") else _run_lsof
+            entry = search(peer, local)
         # This fails after a reset, when another user's new connection may have reused the port.
         connection.getpeername()
-    except OSError:
+    except (OSError, subprocess.TimeoutExpired):
         return None
     # A closed socket has no inode and reports uid 0. If no connection matches, sock_diag returns
     # a listener on the peer's port instead.
@@ -104,3 +111,26 @@ def _proc_format(endpoint: _Endpoint, ipv4_prefix: bytes) -> str:
     address = ipv4_prefix + endpoint.address if len(endpoint.address) == 4 else endpoint.address
     hex_address = "".join(f"{chunk:08X}" for (chunk,) in struct.iter_unpack("=I", address))
     return f"{hex_address}:{endpoint.port:04X}"
+
+
+def _run_lsof(source: _Endpoint, destination: _Endpoint) -> _Entry | None:
+    """Look up one socket with lsof(8), on a system without /proc, such as macOS."""
+    if (lsof := shutil.which("lsof", path=_LSOF_PATH)) is None:
+        return None
+    command = [lsof, "-nPw", f"-iTCP:{source.port}", "-Fun"]
+    listed = subprocess.run(
+        command, capture_output=True, text=True, env={}, timeout=_LSOF_TIMEOUT_S, check=False
+    )
+    # Each process has a line with its uid, which is followed by one for each of its sockets.
+    uid, wanted = None, f"n{_lsof_format(source)}->{_lsof_format(destination)}"
+    for line in listed.stdout.splitlines():
+        if line.startswith("u"):
+            uid = int(line[1:])
+        elif line == wanted and uid is not None:
+            return _Entry(_TCP_ESTABLISHED, uid, inode=1)  # a process has it open
+    return None
+
+
+def _lsof_format(endpoint: _Endpoint) -> str:
+    address = ipaddress.ip_address(endpoint.address)
+    return f"[{address}]:{endpoint.port}" if address.version == 6 else f"{address}:{endpoint.port}"

@@ -1,4 +1,4 @@
-"""Tests that `chronos cluster` sets a Raft secret when its nodes run commands.
+"""Tests that `chronos cluster` sets a Raft secret.
 
 The secret closes the Raft ports to other local users.
 """
@@ -9,9 +9,7 @@ from app.config.load import load_config
 SECRET = "CHRONOS_CLUSTER__RAFT__SECRET"
 
 
-def test_nodes_get_a_secret_only_if_they_run_commands_and_have_none(monkeypatch):
-    assert SECRET not in node_environment(load_config())
-    monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")
+def test_nodes_get_a_secret_if_they_have_none(monkeypatch):
     generated = node_environment(load_config())[SECRET]
     assert generated != node_environment(load_config())[SECRET]
     monkeypatch.setenv(SECRET, generated)

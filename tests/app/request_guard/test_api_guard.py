@@ -12,9 +12,7 @@ from app.config.load import load_config
 from app.request_guard import peers
 from app.request_guard.middleware import RequestGuard
 from engine.core.errors import InvalidDocument
-from engine.state.messages.cluster import NodeRegistered
 from tests.kit.api_node import open_api_node
-from tests.kit.cluster import free_ports
 from tests.kit.served import ServedNode
 
 JOBS = "/api/v1/jobs"
@@ -22,7 +20,6 @@ JOB = '{"name": "a", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1/
 PING = "/ping/00000000-0000-4000-8000-000000000000"
 KEY = "a key of sixteen characters"
 OTHER_UID = os.geteuid() + 1
-COMMANDS = {"commands": {"modes": ["host"]}}
 WITH_KEYS = {"type": "api_key", "keys": [{"name": "ops", "key": KEY}]}
 FOREIGN_ORIGINS = [
     "http://other.test",
@@ -120,15 +117,17 @@ async def test_responses_cannot_be_framed(tmp_path):
 
 
 @pytest.mark.parametrize("uid", [OTHER_UID, None])
-async def test_other_users_only_read_where_commands_run(tmp_path, call_as, uid):
-    async with api(tmp_path, dispatcher=COMMANDS) as client:
+async def test_other_users_reach_only_what_needs_no_key(tmp_path, call_as, uid):
+    async with api(tmp_path) as client:
         call_as(uid)
         for path in (JOBS, "/aws/schedules/a", "/api/v3/checks", "/api/v1/workers/a/claim"):
             assert await is_refused(client, "POST", path), path
         assert "auth.trusted_users" in (await client.delete(f"{JOBS}/a")).text
         peer = {"x_chronos_peer": "peer-token"}  # computable by anyone without a Raft secret
         assert await is_refused(client, "GET", "/internal/plugins", **peer)
-        for path in (JOBS, "/health", "/metrics"):
+        for path in (JOBS, "/api/v1/executions", "/api/v1/events", "/api/v3/checks", "/aws/a"):
+            assert await is_refused(client, "GET", path), path
+        for path in ("/health", "/metrics"):
             assert (await client.get(path)).status_code == 200
         for path in (PING, "/hooks/default/a", "/echo", "/api/v1/executions/a/complete"):
             assert not await is_refused(client, "POST", path), path
@@ -137,55 +136,19 @@ async def test_other_users_only_read_where_commands_run(tmp_path, call_as, uid):
 @pytest.mark.parametrize(
     ("settings", "refused"),
     [
-        ({}, False),
-        ({"dispatcher": {"containers": {"socket": "/nonexistent/engine.sock"}}}, True),
-        ({"dispatcher": COMMANDS, "auth": WITH_KEYS}, False),
-        ({"dispatcher": COMMANDS, "auth": {"trusted_users": [OTHER_UID]}}, False),
-        ({"dispatcher": COMMANDS, "auth": {"trusted_users": "*"}}, False),
-        ({"dispatcher": COMMANDS, "auth": {"trusted_users": "root"}}, True),
+        ({}, True),
+        ({"auth": WITH_KEYS}, False),
+        ({"auth": {"trusted_users": [OTHER_UID]}}, False),
+        ({"auth": {"trusted_users": "*"}}, False),
+        ({"auth": {"trusted_users": "root"}}, True),
     ],
 )
-async def test_the_settings_decide_whether_other_users_write(tmp_path, call_as, settings, refused):
+async def test_the_settings_decide_whether_other_users_are_refused(
+    tmp_path, call_as, settings, refused
+):
     async with api(tmp_path, **settings) as client:
         call_as(OTHER_UID)
         assert await is_refused(client) == refused
-
-
-async def test_a_worker_restricts_other_users_but_not_itself(tmp_path, call_as):
-    async with api(tmp_path) as client:
-        call_as(OTHER_UID)
-        for _ in range(2):
-            worker = {"session": "s", "labels": {"host": "a"}, "version": "1", "places": 1}
-            assert (await client.put("/api/v1/workers/a", json=worker)).status_code == 200
-        assert await is_refused(client)
-
-
-async def test_an_ssh_connection_restricts_other_users(tmp_path, call_as):
-    async with api(tmp_path) as client:
-        connection = {"name": "a", "url": "ssh://127.0.0.1", "username": "ann"}
-        assert (await client.post("/api/v1/connections", json=connection)).status_code == 201
-        call_as(OTHER_UID)
-        assert await is_refused(client)
-
-
-@pytest.mark.parametrize("peer", ["runs commands", "runs none", "is down"])
-async def test_commands_on_other_cluster_members_restrict_other_users(tmp_path, call_as, peer):
-    (tmp_path / "peer").mkdir()
-    settings = {"dispatcher": COMMANDS} if peer == "runs commands" else {}
-    peer_node = ServedNode(tmp_path / "peer", load_config(None, settings))
-    address = peer_node.url.removeprefix("http://")
-    if peer == "is down":
-        address = f"127.0.0.1:{free_ports(1)[0]}"
-    try:
-        async with api(tmp_path, {"raft": {"peers": ["127.0.0.1:7001"]}}) as client:
-            member = NodeRegistered(
-                node="b", raft_address="127.0.0.1:7001", http_address=address, version="1"
-            )
-            client.api_node.store.view._state.nodes["b"] = member
-            call_as(OTHER_UID)
-            assert await is_refused(client) == (peer != "runs none")
-    finally:
-        peer_node.stop()
 
 
 @pytest.mark.parametrize(("uid", "status"), [(os.geteuid(), 201), (OTHER_UID, 403), (None, 403)])
@@ -198,7 +161,7 @@ def test_the_user_is_identified_behind_a_wrapper_of_receive(tmp_path, monkeypatc
 
     if uid != os.geteuid():
         monkeypatch.setattr(peers, "peer_uid", lambda _: uid)
-    node = ServedNode(tmp_path, load_config(None, {"dispatcher": COMMANDS}), wrapped)
+    node = ServedNode(tmp_path, load_config(None, {}), wrapped)
     try:
         assert httpx.post(node.url + JOBS, content=JOB).status_code == status
     finally:

@@ -16,10 +16,8 @@ OTHER_UID = os.geteuid() + 1
 TRUSTED_UID = os.geteuid() + 2
 SETTINGS = {
     "plain": {},
-    "commands": {
-        "dispatcher": {"commands": {"modes": ["host"]}},
-        "auth": {"trusted_users": [TRUSTED_UID]},
-    },
+    "shared": {"auth": {"trusted_users": [TRUSTED_UID]}},
+    "open": {"auth": {"trusted_users": "*"}},
     "logins": {"auth": {"type": "api_key"}},
 }
 
@@ -61,12 +59,12 @@ def refused_for(urls, options, monkeypatch):
     return check
 
 
-async def test_other_users_are_refused_where_the_node_would_refuse_their_changes(refused_for):
+async def test_other_users_are_refused_where_the_node_would_refuse_them(refused_for):
     for uid in (OTHER_UID, None):
-        assert await refused_for("commands", uid) == await refused_for("down", uid) == "Connection"
-        assert await refused_for("plain", uid) is await refused_for("logins", uid) is None
-    assert await refused_for("commands", TRUSTED_UID) is None
-    assert await refused_for("commands", OTHER_UID, "/_stcore/health") is None
+        assert await refused_for("plain", uid) == await refused_for("down", uid) == "Connection"
+        assert await refused_for("open", uid) is await refused_for("logins", uid) is None
+    assert await refused_for("shared", TRUSTED_UID) is None
+    assert await refused_for("shared", OTHER_UID, "/_stcore/health") is None
 
 
 async def test_a_public_host_name_needs_a_login_or_a_proxy(refused_for, options, monkeypatch):
@@ -100,14 +98,14 @@ async def test_other_sites_may_link_to_the_console_but_not_embed_it(refused_for)
         assert await refused_for("logins", **foreign, sec_fetch_dest=destination) == "Origin"
 
 
-async def test_an_open_websocket_closes_when_the_node_begins_to_run_commands(
+async def test_an_open_websocket_closes_when_the_node_stops_trusting_its_user(
     urls, options, monkeypatch
 ):
     received, sent = [], []
 
     async def app(scope, receive, send):
         received.append((await receive())["type"])
-        monkeypatch.setenv("CHRONOS_URL", urls["commands"])
+        monkeypatch.setenv("CHRONOS_URL", urls["shared"])
         received.append((await receive())["type"])
 
     async def receive():
@@ -116,7 +114,7 @@ async def test_an_open_websocket_closes_when_the_node_begins_to_run_commands(
     async def send(message):
         sent.append(message["type"])
 
-    monkeypatch.setenv("CHRONOS_URL", urls["plain"])
+    monkeypatch.setenv("CHRONOS_URL", urls["open"])
     scope = {"type": "websocket", "path": "/", "headers": [], "server": ("127.0.0.1", 8501)}
     await RequestGuard(app, ConsolePolicy())(scope, receive, send)
     assert received == ["websocket.receive", "websocket.disconnect"]

@@ -19,6 +19,7 @@ from engine.dispatch.credentials.tls import TrustStore
 from engine.dispatch.http.curl_network import CaBundleFile
 from tests.kit.cluster import ROOT, wait_for
 from tests.kit.commands import ALL, is_running, order, run, run_line
+from tests.kit.programs import require_program
 
 POSIX_ONLY = f"exec(open({str(ROOT / 'tests/kit/posix_only.py')!r}).read(), {{}})"
 NO_PIDFD = "import _signal; vars(_signal).pop('pidfd_send_signal', None)"
@@ -155,7 +156,9 @@ def test_a_process_cannot_keep_more_memory_than_its_limit(platform, code):
     assert (result.stdout, result.returncode) == ("within the limit\n", code)
 
 
-def test_the_user_of_a_connection_is_unknown_without_linux():
+@pytest.mark.external
+def test_the_user_of_a_connection_is_found_without_linux():
+    require_program("lsof")
     result = run_python(
         POSIX_ONLY,
         "import socket",
@@ -164,4 +167,4 @@ def test_the_user_of_a_connection_is_unknown_without_linux():
         "client = socket.create_connection(server.getsockname())",
         "print(peer_uid(server.accept()[0]))",
     )
-    assert result.stdout == "None\n", result.stderr
+    assert result.stdout == f"{os.geteuid()}\n", result.stderr
