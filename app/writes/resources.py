@@ -18,6 +18,7 @@ from app.writes.namesakes import FindHistory, FindVersion, restored_resource, sa
 from app.writes.policies import Policies, add_warning
 from app.writes.proposer import Proposer
 from app.writes.references import (
+    former_name_problems,
     git_referrers,
     is_visible,
     outdated_references,
@@ -182,7 +183,7 @@ class Resources:
         """Save resources atomically, and return `created`, `updated` or `unchanged` for each.
 
         `jobs` lists the `namespace/name` of the jobs that the caller saves next, which a legal hold
-        may refer to.
+        or a trigger may refer to.
 
         Raises:
             InvalidDocument: lists every problem in every document, with fields such as
@@ -214,7 +215,8 @@ class Resources:
                     )
                     problems.append(problem)
         unmatched = await self._unmatched_holds(written, jobs)
-        for index, problem in (*unmatched.items(), *role_problems(self._view, written)):
+        former = await self._former_names(written, jobs)
+        for index, problem in (*unmatched.items(), *former, *role_problems(self._view, written)):
             problems.append(replace(problem, field=f"[{index}].{problem.field}"))
         InvalidDocument.raise_if_any(problems)
         self._check_policies(written, request_id)
@@ -264,6 +266,15 @@ class Resources:
             (written.body, written.secrets) == (stored.body, dict.fromkeys(stored.sealed, HIDDEN))
             and access.permits(read)
             and not access.permits(Need(kind.permission("update"), stored.namespace))
+        )
+
+    async def _former_names(
+        self, written: Sequence[ValidatedResource], jobs: Collection[str]
+    ) -> list[tuple[int, Problem]]:
+        if all(document.kind != "trigger" for document in written):
+            return []
+        return await asyncio.to_thread(
+            former_name_problems, self._view, self._find_history, written, jobs
         )
 
     async def _unmatched_holds(

@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 
+from engine.model.events.event import CLUSTER_EVENT_PREFIX
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 
@@ -22,6 +23,7 @@ _COMPARISON: Final = re.compile(
 """Matches the comparison of an event's job with one name, or with a list of names."""
 _COMPARED_STRING: Final = re.compile(rf"{_EVENT_FIELD}|(?P<string>{_STRING})")
 _RUN_FILE: Final = re.compile(r"(?i)(\brun_file\s*\(\s*')([^']+)")
+_JOB_EVENT_PREFIX: Final = f"{CLUSTER_EVENT_PREFIX}job."
 _EVENT_EXPRESSIONS: Final = ("filter", "key", "without")
 
 
@@ -63,6 +65,20 @@ def renamed_fields(resource: Resource, rename: Rename) -> dict[str, Any]:
         return {}
     fields = _FIELDS_BY_KIND[resource.kind](resource, rename)
     return {name: value for name, value in fields.items() if value != resource.body[name]}
+
+
+def jobs_named_by_trigger(namespace: str, body: Mapping[str, Any]) -> set[str]:
+    """Return the job that a trigger starts, and those whose events it selects by name."""
+    names = {body["job"] if "/" in body["job"] else f"{namespace}/{body['job']}"}
+    if not any(type_.startswith(_JOB_EVENT_PREFIX) for type_ in body.get("event_types", ())):
+        return names
+    expressions = [body.get(name, "") for name in _EVENT_EXPRESSIONS]
+    for expression in (*expressions, *body.get("sequence", ())):
+        for comparison in _COMPARISON.findall(expression):
+            for string in filter(None, _COMPARED_STRING.findall(comparison)):
+                name = string[1:-1].removeprefix(f"/jobs/{namespace}/")
+                names.add(f"{namespace}/{name}")
+    return names
 
 
 def _trigger_fields(trigger: Resource, rename: Rename) -> dict[str, Any]:

@@ -77,7 +77,7 @@ async def test_comments_move_with_their_job(teams):
     assert [comment["text"] for comment in listed["comments"]] == ["Careful."]
 
 
-async def test_a_rename_or_move_warns_about_expressions_that_name_the_job(teams):
+async def test_a_move_warns_about_expressions_that_name_the_job(teams):
     identity = (await teams.ok("GET", "jobs/alpha/payroll"))["id"]
     await teams.post("jobs", PAYROLL | {"name": "next"})
     events = {"namespace": "alpha", "event_types": ["chronos.job.*"]}
@@ -95,14 +95,19 @@ async def test_a_rename_or_move_warns_about_expressions_that_name_the_job(teams)
     async def warned(fields, **caller):
         path = f"jobs/{identity}?dry_run=true"
         response = await teams.call("PUT", path, PAYROLL | fields, **caller)
-        warnings = json.loads(response.headers[WARNINGS])
+        warnings = json.loads(response.headers.get(WARNINGS, "[]"))
         return {warning["message"].partition(" refers to ")[0] for warning in warnings}
 
-    by_name = {"the trigger alpha/chain", "the trigger alpha/steps"}
-    assert await warned({"name": "pay"}) == {*by_name, "the subscription gamma/feed"}
-    assert "the trigger alpha/by-id" in await warned({"namespace": "beta"})
+    assert await warned({"name": "pay"}) == set()  # they follow a rename
+    moved = {"name": "pay", "namespace": "beta"}
+    triggers = {f"the trigger alpha/{name}" for name in ("chain", "steps", "by-id")}
+    assert await warned(moved) == {*triggers, "the subscription gamma/feed"}
     await teams.set_role("ann", "admin")
-    assert await warned({"name": "pay"}, by="ann") == {*by_name, "a job or resource"}
+    await teams.post(
+        "subscriptions",
+        events | feed | {"name": "start", "filter": "event.subject.startsWith('payroll')"},
+    )
+    assert await warned({"name": "pay"}, by="ann") == {"a job or resource"}
 
 
 @pytest.mark.parametrize(("plural", "document"), [("rules", RULE), ("rotas", ROTA)])

@@ -133,3 +133,21 @@ async def test_a_name_that_another_job_keeps_stays_in_an_expression(pipeline):
     await pipeline.call("subscriptions", listener)
     assert "may no longer match" in await pipeline.edit("load", name="fetch")
     assert (await pipeline.call("subscriptions/default/ends"))["filter"] == listener["filter"]
+
+
+async def test_a_triggers_file_cannot_bring_back_a_former_name(pipeline):
+    def documents(name, in_trigger):
+        trigger = {"kind": "trigger", "name": "ends", "job": "load"}
+        trigger |= {"event_types": ["chronos.job.*"], "filter": f"event.data.job == '{in_trigger}'"}
+        job = document(name, schedule="@daily") | {"kind": "job"}
+        job |= {"renamed_from": "fetch" if name == "extract" else "extract"}
+        return {"documents": [trigger, job]}
+
+    await pipeline.add("load", "@manually")
+    await pipeline.call("apply", documents("extract", "extract"))
+    await pipeline.call("apply", documents("fetch", "extract"))
+    assert "'fetch'" in (await pipeline.call("triggers/default/ends"))["filter"]
+    assert pipeline.api_node.history.wait_for(pipeline.view.applied_index, 10)
+    refusal = await pipeline.call("apply", documents("fetch", "extract"), status=400)
+    assert "default/extract, which has been renamed" in str(refusal)
+    await pipeline.call("apply", documents("extract", "extract"))  # the job gets its name back
