@@ -67,6 +67,7 @@ class Situation:
     anomalies: Sequence[types.Finding]
     trends: Mapping[str, types.Trend]
     outstanding: types.WorkList
+    missing_safeguards: Sequence[types.MissingSafeguard]
 
     @property
     def jobs_with_incidents(self) -> set[str]:
@@ -115,6 +116,7 @@ def read_situation(console: Console, period: TimeRange) -> Situation:
         incidents=incidents["incidents"],
         anomalies=anomalies,
         trends=read_anomaly_trends(console, measured),
+        missing_safeguards=client.list_missing_safeguards()["missing"],
         overview=overview.result(),
         outstanding=outstanding.result(),
     )

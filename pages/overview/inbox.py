@@ -37,11 +37,13 @@ def show_inbox(console: Console, situation: Situation, problems: Sequence[Proble
     actions: list[Action[Problem]] = incident_actions(console, attrgetter("incident"))
     shown = problems[: ROWS_MAX if SHOW_ALL in st.query_params else ROWS_SHOWN]
     rows = [_row(console, problem, actions) for problem in shown]
+    safeguards = [*map(_safeguard_row, situation.missing_safeguards)]
+    if not rows and safeguards:
+        rows = [parts.item("No job needs you", "None is failing or waiting.", tone="good")]
     rows = rows or [parts.item("Nothing needs you", "No job is failing or waiting.", tone="good")]
+    rows += safeguards
     upcoming = _coming_up(console, situation.overview, max(UPCOMING_MIN, 2 * len(rows) - 1))
-    left = element(
-        "div", parts.items(*rows), _links(console, situation, len(problems) - len(shown))
-    )
+    left = element("div", parts.items(*rows), _links(situation, len(problems) - len(shown)))
     titles = {problem.id: problem.title for problem in problems}
     started: list[tuple[str, list[Item]]] = []
 
@@ -99,15 +101,22 @@ def _row(console: Console, problem: Problem, actions: Sequence[Action[Problem]])
     )
 
 
-def _links(console: Console, situation: Situation, hidden: int) -> Element | None:
+def _safeguard_row(missing: types.MissingSafeguard) -> Element:
+    if missing["kind"] == "backup":
+        risk = "If this disk fails, the jobs, secrets and results are lost."
+        button = parts.link_button("Set up backups", Link("backups", {}))
+    else:
+        risk = "A failure is only shown here."
+        button = parts.link_button("Add a channel", Link("channels", {"new": "channel"}))
+    return parts.item(missing["message"], risk, button, tone="warn")
+
+
+def _links(situation: Situation, hidden: int) -> Element | None:
     links = {}
     if hidden and SHOW_ALL not in st.query_params:
         links[f"Show {hidden:,} more"] = Link("", {SHOW_ALL: "true"})
     if advice := sum(notice["kind"] == "recommendation" for notice in situation.notices):
         links[counted(advice, "recommendation")] = Link("schedules", {})
-    may_add_channel = console.may("channel:create") and console.may("channel:read")
-    if may_add_channel and not console.client.channels.list():
-        links["Get notified when a job fails"] = Link("channels", {"new": "channel"})
     return parts.links(*(parts.link(target, label) for label, target in links.items()))
 
 

@@ -145,7 +145,7 @@ def test_run_a_shell_command(user: User) -> None:
 def test_get_an_email_when_a_job_fails(user: User, node: Node) -> None:
     with mailbox() as box:
         with user.task(clicks=2) as page:
-            user.click("link", "Get notified when a job fails")
+            user.click("link", "Add a channel")
             user.type("Recipients ∗", "ops@example.com")
             user.type("SMTP server ∗", "127.0.0.1")
             user.type("Port", str(box.port))

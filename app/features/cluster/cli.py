@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 
 from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.safeguards import safeguard_lines
 from app.cli.session import connected, manual_hint, refuse
 from app.cli.times import local_time, with_local_times
 from engine.core.alarms import AlarmCode
@@ -35,6 +36,7 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show the cluster's nodes, its leader and each node's replication lag."""
     with connected(context) as client:
         data = client.cluster.status()
+        missing = safeguard_lines(client) if output is Output.TABLE else []
     plain = {key: data.get(key) for key in _SHOWN if key in data}
     if dispatch := data.get("dispatch"):  # nodes on earlier releases omit this field
         plain["dispatch"] = _dispatch_summary(dispatch)
@@ -44,7 +46,8 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     progress = [
         f"{node['node_id']} is {node['progress']}" for node in nodes if node.get("progress")
     ]
-    show(data, output, [*fields(plain), *_alarm_lines(data), *progress, "", *table])
+    problems = [*_alarm_lines(data), *missing]
+    show(data, output, [*fields(plain), *problems, *progress, "", *table])
 
 
 def _clock(node: dict[str, Any]) -> str:

@@ -11,6 +11,7 @@ import typer
 from app.cli.conventions import qualified
 from app.cli.options import JobsInNamespace, JobsOnHost
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show
+from app.cli.safeguards import safeguard_lines
 from app.cli.session import connected
 from app.cli.times import local_time, with_local_times
 from app.client.errors import ApiError
@@ -78,6 +79,8 @@ def status(
         has_chains = any(job.get("dependencies") or job.get("covers") for job in jobs.values())
         if has_chains and output is Output.TABLE:
             alarms += _out_of_date_lines(client, namespace)
+        if output is Output.TABLE:
+            alarms += safeguard_lines(client)
         dated_runs = {
             name: lost_runs.get(name) or _last_run(client, job)
             for name, job in jobs.items()

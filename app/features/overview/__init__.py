@@ -3,10 +3,11 @@
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("advice",),
+    requires=("advice", "notifications"),
     routes=(
         Routes("api:router", under=("/api/v1/overview",)),
         Routes("notices_api:router", under=("/api/v1/notices",)),
+        Routes("safeguards_api:router", under=("/api/v1/safeguards",)),
         Routes("timeline_api:router", under=("/api/v1/timeline",)),
         Routes("heatmap_api:router", under=("/api/v1/calendar",)),
         Routes("events_api:router", under=("/api/v1/events",)),

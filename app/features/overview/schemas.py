@@ -203,3 +203,18 @@ class Events(ResponseModel):
     events: list[EventDocument]
     newest: str
     missed: bool
+
+
+class MissingSafeguard(ResponseModel):
+    """Something that a cluster with enabled jobs should have, but lacks."""
+
+    kind: Literal["backup", "notification"]
+    message: str
+    manual: str
+    """The page of the manual that explains how to set it up."""
+
+
+class MissingSafeguards(ResponseModel):
+    """The safeguards that are not set up."""
+
+    missing: list[MissingSafeguard]

@@ -4916,6 +4916,15 @@ class AsyncCalls(AsyncAsking):
             "risks",
         )
 
+    async def list_missing_safeguards(self) -> types.MissingSafeguards:
+        """List what is not set up although a job is enabled: backups, and notifications of
+        failures.
+
+        The demo's jobs do not count. Only administrators of the cluster are told about backups.
+        """
+        result: types.MissingSafeguards = await self._asks("GET", "/api/v1/safeguards")
+        return result
+
     async def search(
         self, *, q: str | None = None, limit: int | None = None
     ) -> types.SearchResults:

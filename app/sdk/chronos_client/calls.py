@@ -4850,6 +4850,15 @@ class Calls(Asking):
             "risks",
         )
 
+    def list_missing_safeguards(self) -> types.MissingSafeguards:
+        """List what is not set up although a job is enabled: backups, and notifications of
+        failures.
+
+        The demo's jobs do not count. Only administrators of the cluster are told about backups.
+        """
+        result: types.MissingSafeguards = self._asks("GET", "/api/v1/safeguards")
+        return result
+
     def search(self, *, q: str | None = None, limit: int | None = None) -> types.SearchResults:
         """Search jobs, runs, anomalies, templates, the manual and actions, best match first.
 

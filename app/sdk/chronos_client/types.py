@@ -6673,6 +6673,21 @@ class MissingConnection(TypedDict):
     """The connection's fields that the export determines, such as `url`."""
 
 
+class MissingSafeguard(TypedDict):
+    """Something that a cluster with enabled jobs should have, but lacks."""
+
+    kind: Literal["backup", "notification"]
+    message: str
+    manual: str
+    """The page of the manual that explains how to set it up."""
+
+
+class MissingSafeguards(TypedDict):
+    """The safeguards that are not set up."""
+
+    missing: list[MissingSafeguard]
+
+
 class MissingWorker(TypedDict):
     """Runs that are waiting because no worker has the labels that they need."""
 

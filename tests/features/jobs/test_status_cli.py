@@ -32,7 +32,10 @@ def test_failing_jobs_are_counted_and_listed_first_with_their_cause(run, served_
     served_api_node.finish(failed, AttemptOutcome.FAILED, error="the disk is full")
     assert served_api_node.history.wait_for(served_api_node.store.view.applied_index, 60)
 
-    _header, first, *others, _blank, summary = run("status").stdout.splitlines()
+    _header, first, *others, _blank, summary, backup, alerts = run("status").stdout.splitlines()
+    assert backup.startswith("Nothing is backed up; ")
+    assert alerts.startswith("Nobody is notified when a job fails; ")
+    assert f"{backup}\n{alerts}" in run("cluster", "status").stdout
     assert summary == "3 jobs, 1 failing or missed"
     assert first.startswith("default/build")
     assert "the disk is full" in first
@@ -61,7 +64,7 @@ def test_blocked_jobs_are_under_their_blocker_and_times_are_local(run, served_ap
     )
     pipeline.settle()
 
-    table = run("status").stdout.splitlines()[1:-2]
+    table = run("status").stdout.partition("\n\n")[0].splitlines()[1:]
     assert [line.partition("default/")[0] + line.split("/")[1].split()[0] for line in table] == [
         "extract",
         "> load",

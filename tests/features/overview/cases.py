@@ -2,6 +2,7 @@
 
 WITHOUT_INPUT = (
     "follow_events",
+    "list_missing_safeguards",
     "list_notices",
     "overview",
     "read_year",

@@ -59,7 +59,9 @@ def overview(node: PageNode, **params: str) -> AppTest:
 
 def inbox(node: PageNode) -> list[str]:
     """Return the rows that need attention."""
-    return [row for row in panel_texts(overview(node), "item") if "Nothing needs you" not in row]
+    standing = ("needs you", "Nothing is backed up", "Nobody is notified")
+    rows = panel_texts(overview(node), "item")
+    return [row for row in rows if not any(text in row for text in standing)]
 
 
 def targets(node: PageNode) -> list[tuple[str, dict[str, str]]]:
@@ -232,3 +234,9 @@ def test_a_recovered_job_has_a_row_until_its_work_is_repaired(node: PageNode) ->
     assert len(node.requests("GET", "work")) == 1
     run_date(node, job, day)
     assert inbox(node) == []
+
+
+def test_missing_backups_and_notifications_have_a_row_each(node: PageNode) -> None:
+    node.create_job("load")
+    pages = {text: page for text, page, _ in panel_links(overview(node))}
+    assert (pages["Set up backups"], pages["Add a channel"]) == ("backups", "channels")

@@ -61,7 +61,7 @@ async def test_open_runs_repeats_and_ranges_have_their_dates(pipeline):
 
 
 def test_status_shows_dates(run, nights):
-    header, *table = run("status").stdout.splitlines()[:-2]
+    header, *table = run("status").stdout.partition("\n\n")[0].splitlines()
     assert "FOR DATE" in header
     assert [" 2027-03-11 " in line for line in table] == [True, True, False]
     jobs = json.loads(run("status", "-o", "json").stdout)["jobs"]

@@ -1,0 +1,70 @@
+"""The route that reports when nothing is backed up, or nobody is notified of failures."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from app.api.deps import actor_of, node_services, services_of
+from app.api.problems import Reply, fetched
+from app.api.routing import ApiRouter
+from app.features.notifications.routing import Router
+from app.features.notifications.rules import rules_of
+from app.features.overview.schemas import MissingSafeguard, MissingSafeguards
+from engine.core.ids import Instant
+from engine.guard.caller import access_of
+from engine.guard.need import Need
+from engine.model.demo import is_demo_job
+from engine.model.incident import AlertKind
+from engine.model.jobs.job import Job
+from engine.state.view import View
+
+router = ApiRouter(prefix="/api/v1", needs="job:read", tags=["overview"])
+
+
+@router.get("/safeguards")
+async def list_missing_safeguards(request: Request) -> Reply[MissingSafeguards]:
+    """List what is not set up although a job is enabled: backups, and notifications of failures.
+
+    The demo's jobs do not count. Only administrators of the cluster are told about backups.
+    """
+    services, actor = services_of(request), actor_of(request)
+    visible, cluster = services.view, node_services(request).view
+    missing: list[MissingSafeguard] = []
+    if await run_in_threadpool(lambda: any(_enabled_jobs(visible))):
+        if access_of(actor).permits(Need("admin:cluster"), actor) and not _has_backup(cluster):
+            missing.append(
+                {
+                    "kind": "backup",
+                    "message": "Nothing is backed up",
+                    "manual": "operations/backup-and-restore",
+                }
+            )
+        if not await run_in_threadpool(_is_any_reported, visible, cluster, services.clock.now_us()):
+            missing.append(
+                {
+                    "kind": "notification",
+                    "message": "Nobody is notified when a job fails",
+                    "manual": "monitoring/alerts",
+                }
+            )
+    return fetched(request, {"missing": missing})
+
+
+def _enabled_jobs(view: View) -> Iterator[Job]:
+    return (job for job in view.jobs() if job.enabled and not is_demo_job(job))
+
+
+def _has_backup(cluster: View) -> bool:
+    """Return whether backups are set up. One that fails raises an alarm of its own."""
+    return any(backup.body.get("enabled", True) for backup in cluster.resources("backup"))
+
+
+def _is_any_reported(visible: View, cluster: View, now_us: Instant) -> bool:
+    """Return whether the failure of any job that the caller can see would reach a channel."""
+    if not cluster.resources("channel"):
+        return False
+    alerts = Router(cluster, rules_of(cluster), now_us)
+    return any(any(alerts.routes(job, AlertKind.FAILED)) for job in _enabled_jobs(visible))
