@@ -51,6 +51,7 @@ STATUS: Final[Mapping[str, int]] = {
     "RATE_LIMITED": 429,
     "NO_LEADER": 503,
     "ACCESS_CHANGED": 503,
+    "UNAVAILABLE": 503,
     "STORE_ERROR": 500,
     "EXECUTION_ERROR": 500,
 }

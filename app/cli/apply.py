@@ -12,6 +12,7 @@ import typer
 
 from app.cli.documents import FileDocument, is_job, reject_duplicate_jobs
 from app.cli.older_nodes import apply_singly, without_rejected_fields
+from app.cli.recovery_keys import show_keys_of_new_backups
 from app.cli.session import DONE, WOULD_CHANGE, exit_code, print_notice, print_warning
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
@@ -71,6 +72,7 @@ def apply_all(
     if not dry_run:
         written = _write(client, [entries[index] for index in changed])
         results |= {changed[position]: result for position, result in written.items()}
+        show_keys_of_new_backups(client, written.values())
     return [results[index] for index in sorted(results)]
 
 

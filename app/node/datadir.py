@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import hashlib
 import io
 import json
 import os
@@ -12,7 +13,7 @@ import stat
 import tarfile
 import tempfile
 import zlib
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any, Final
@@ -32,7 +33,9 @@ LOCK: Final = "lock"
 MANIFEST: Final = "manifest.json"
 FORMAT: Final = 1
 KEYS: Final = "secrets.key"
-"""File with the key that decrypts the secrets in the Raft log. Backups leave it out."""
+"""File with the key that decrypts the secrets in the Raft log. Backups have it encrypted."""
+SEALED_KEYS: Final = f"{KEYS}.sealed"
+"""That file in an archive, encrypted for the recovery key."""
 JOIN_FOR_SETTINGS: Final = (
     "run chronos token on another node, and then chronos join TOKEN with this data directory"
 )
@@ -53,8 +56,9 @@ PREVIOUS: Final = "previous"
 """Folder with the data that a node had before it joined a cluster again."""
 FROM_ARCHIVE: Final = "raft/from-archive"
 """File that exists while a node's data is nothing but the contents of a backup archive."""
-RUN_RESULTS: Final = (RUN_LOGS, "run-files", "run-work")
-"""The folders of runs' logs, files and working directories. They are large, and in no backup."""
+RUN_FILES: Final = "run-files"
+RUN_RESULTS: Final = (RUN_LOGS, RUN_FILES, "run-work")
+"""The large folders of runs' logs, files and working directories. Backups have only the files."""
 GIT_IGNORE: Final = ".gitignore"
 NOT_REPLACED: Final = (
     GIT_IGNORE,
@@ -246,7 +250,7 @@ def running_node_address(data_dir: Path) -> str | None:
     return None
 
 
-def back_up(data_dir: Path, archive: Path, version: str) -> int:
+def back_up(data_dir: Path, archive: Path, version: str, sealed_keys: bytes = b"") -> int:
     """Write all files of a stopped node to one archive, and return the number of files.
 
     The archive is created atomically.
@@ -255,6 +259,7 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
         data_dir: the data directory of a node that is not running.
         archive: the .tar.gz file to write. An existing file is replaced.
         version: the version of this program, which is recorded in the archive.
+        sealed_keys: the file `secrets.key`, encrypted for a recovery key.
 
     Raises:
         DataDirBusy: a node is running on the directory.
@@ -275,23 +280,34 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
         included = [
             top for top in data_dir.iterdir() if top.name not in (*NOT_REPLACED, ADMIN_PASSWORD)
         ]
+        included.append(data_dir / RUN_FILES / "stored")
         for path in sorted(path for top in included for path in (top, *top.rglob("*"))):
             name = str(path.relative_to(data_dir))
             if path.is_file():
                 digests[name] = sha256_of(path)
                 tar.add(path, name)
+        if sealed_keys:
+            digests[SEALED_KEYS] = hashlib.sha256(sealed_keys).hexdigest()
+            _add_bytes(tar, SEALED_KEYS, sealed_keys)
         manifest = {"format": FORMAT, "version": version, "files": digests}
-        _add_text(tar, MANIFEST, json.dumps(manifest, indent=2))
+        _add_bytes(tar, MANIFEST, json.dumps(manifest, indent=2).encode())
     return len(digests)
 
 
-def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
+def restore(
+    archive: Path,
+    data_dir: Path,
+    *,
+    replace: bool,
+    restore_keys: Callable[[Path, list[bytes]], None] = lambda _folder, _sealed: None,
+) -> dict[str, Any]:
     """Verify a backup archive, restore its files as a new cluster, and return its manifest.
 
     Args:
         archive: an archive that `back_up` wrote.
         data_dir: the node's data directory.
         replace: whether existing data may be replaced.
+        restore_keys: writes `secrets.key` into the restored folder, given its encrypted copies.
 
     Raises:
         CorruptData: the archive is damaged, incomplete or not a Chronos backup.
@@ -300,6 +316,9 @@ def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
     """
     with replacing_data_dir(data_dir, replace=replace) as fresh:
         manifest = _extract(archive, fresh)
+        sealed = fresh / SEALED_KEYS
+        restore_keys(fresh, [sealed.read_bytes()] if sealed.exists() else [])
+        sealed.unlink(missing_ok=True)
         original = read_membership(fresh / "raft").membership
         write_membership(fresh / "raft", StoredMembership(original.successor()))
         (fresh / FROM_ARCHIVE).touch()
@@ -311,7 +330,8 @@ def replacing_data_dir(data_dir: Path, *, replace: bool) -> Iterator[Path]:
     """Yield a staging folder whose files replace a data directory's if the block succeeds.
 
     Everything happens inside the directory, because it may be a mount point, and the node's user
-    usually cannot write to its parent. The key file and the generated files are kept.
+    usually cannot write to its parent. The generated files and the results are kept, and so is
+    the key file unless the staging folder has one.
 
     Raises:
         DataDirBusy: a node is running on the directory.
@@ -337,11 +357,22 @@ def replacing_data_dir(data_dir: Path, *, replace: bool) -> Iterator[Path]:
                 if path != old:
                     path.rename(trash / path.name)
             for path in list(fresh.iterdir()):
-                if path.name not in NOT_REPLACED:
+                if path.name == RUN_FILES:
+                    _merge_into(path, data_dir / RUN_FILES)
+                elif path.name == KEYS or path.name not in NOT_REPLACED:
                     path.rename(data_dir / path.name)
             old.rename(fresh / REPLACED)
         finally:
             shutil.rmtree(fresh, ignore_errors=True)
+
+
+def _merge_into(source: Path, target: Path) -> None:
+    """Move a file or folder to a path, and keep the other files that a folder there has."""
+    if source.is_dir() and target.is_dir():
+        for path in [*source.iterdir()]:
+            _merge_into(path, target / path.name)
+    else:
+        source.rename(target)
 
 
 def set_aside(data_dir: Path, *, keep: Collection[str] = ()) -> Path:
@@ -412,8 +443,7 @@ def _extract(archive: Path, folder: Path) -> dict[str, Any]:
     return manifest
 
 
-def _add_text(tar: tarfile.TarFile, name: str, text: str) -> None:
-    data = text.encode()
+def _add_bytes(tar: tarfile.TarFile, name: str, data: bytes) -> None:
     info = tarfile.TarInfo(name)
     info.size = len(data)
     tar.addfile(info, io.BytesIO(data))

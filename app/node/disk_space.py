@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import heapq
 import os
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import islice
-from operator import itemgetter
 from pathlib import Path
 from typing import Final
 
@@ -17,9 +15,7 @@ from pydantic import ByteSize
 
 from app.config.node import Config
 from engine.core.clock import SystemClock
-from engine.core.ids import Instant
-from engine.files.store import Area, ContentStore, Entry
-from engine.logs.eviction import FindProtected, delete_oldest
+from engine.logs.eviction import delete_oldest
 from engine.logs.space import NOTHING, Disk, Space
 from engine.logs.store import FOLDER, LogFile, LogId, LogStore
 from engine.raft.pysync.bootstrap import replay_log
@@ -99,71 +95,17 @@ def archive_logs(store: LogStore, view: View, most: int | None = None) -> None:
         log.warning("logs could not be archived", error=str(error))
 
 
-def free_full_disk(store: LogStore, contents: ContentStore, view: View) -> None:
-    """Make room for a node that cannot write. Only a running one can tell what is held."""
-    if not (store.is_in_use or contents.is_in_use) or store.has_space():
+def free_full_disk(store: LogStore, view: View) -> None:
+    """Delete logs for a node that cannot write. Only a running one can tell which are held."""
+    if not store.is_in_use or store.has_space():
         return
-    has_holds = bool(view.resources(HOLD))
-    find_open = partial(open_logs, view)
-    if not has_holds:
-        unread = _files(contents, except_namespaces=_namespaces_being_read(view))
-        delete_oldest_content(store, contents, unread, find_open)
     archive_logs(store, view, ARCHIVED_AT_START_MAX)
     if store.has_space():
         return
-    if has_holds:
-        log.error("the disk is full, and no logs or files are deleted because of legal holds")
+    if view.resources(HOLD):
+        log.error("the disk is full, and no logs are deleted because of legal holds")
         return
     _delete_oldest(store, view, store.shortage())
-    if not store.has_space():  # starting matters more than the files that open runs would read
-        delete_oldest_content(store, contents, _files(contents), find_open)
-
-
-def _files(contents: ContentStore, except_namespaces: Collection[str] = ()) -> Iterator[Entry]:
-    """Yield the files of runs, oldest first."""
-    for entry in (entry for page in contents.pages() for entry in page):
-        if entry.id.area is Area.FILES and entry.id.namespace not in except_namespaces:
-            yield entry
-
-
-def _namespaces_being_read(view: View) -> set[str]:
-    """Return the namespaces whose files open runs may read. Only the history knows which files."""
-    jobs = filter(None, map(view.sent_by, view.open_executions()))
-    return {
-        name.partition("/")[0]
-        for job in jobs
-        if job.spec.reads_upstream_files
-        for name in (job.namespace, *job.spec.depends_on)
-    }
-
-
-def delete_oldest_content(
-    logs: LogStore,
-    contents: ContentStore,
-    deletable: Iterable[Entry],
-    find_protected: FindProtected,
-) -> None:
-    """Delete the content that is among the oldest of all. The logs among those must go next.
-
-    `deletable` is in order of age. Protected logs will free nothing, so they do not count.
-    """
-
-    def of_logs() -> Iterator[tuple[Instant, Space, Entry | None]]:
-        for page in logs.pages():
-            protected = find_protected(page)
-            yield from ((f.modified_us, f.space, None) for f in page if f.id not in protected)
-
-    shortage, chosen = logs.shortage(), list[Entry]()
-    of_content = ((entry.used_us, entry.space, entry) for entry in deletable)
-    for _, space, entry in heapq.merge(of_logs(), of_content, key=itemgetter(0)):
-        if shortage == NOTHING:
-            break
-        shortage = shortage.minus(space)
-        if entry:
-            chosen.append(entry)
-    contents.delete(chosen)
-    if chosen:
-        log.warning("oldest files deleted for lack of space", count=len(chosen))
 
 
 def _delete_oldest(store: LogStore, view: View, shortage: Space) -> None:
@@ -175,10 +117,8 @@ def free_full_disk_at_start(config: Config) -> None:
     """Make room for a node that is about to start, without writing anything else."""
     data_dir = config.cluster.data_dir
     store = LogStore(data_dir / FOLDER, SystemClock(), disk_bytes_max=config.history.logs.disk_max)
-    contents = ContentStore(data_dir, SystemClock())
-    store.other_space = contents.used
     with suppress(OSError):  # the start then reports what is wrong with the disk
-        if (store.is_in_use or contents.is_in_use) and not store.has_space():
+        if store.is_in_use and not store.has_space():
             replica = Replica(watermark=lambda: 1 << 62, on_gap=lambda *_: None)
             replay_log(data_dir / "raft", replica)
-            free_full_disk(store, contents, replica.view)
+            free_full_disk(store, replica.view)

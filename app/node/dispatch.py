@@ -58,7 +58,6 @@ class Dispatch:
         )
         self.logs.successes_of = partial(_successful_logs, replication)
         self.contents = ContentStore(config.cluster.data_dir, replication.machine_clock)
-        self.logs.other_space = self.contents.used
         self.opener = CredentialResolver(
             view,
             replication.keyring,

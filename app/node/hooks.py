@@ -18,8 +18,9 @@ from engine.core.errors import Problem
 from engine.dispatch.dispatcher import MakeDispatcher
 from engine.dispatch.hooks import DispatchHooks, NoHooks
 from engine.dispatch.protocols.command import ClusterFiles
+from engine.files.store import ContentId
+from engine.files.whereabouts import ContentArchive, LostFiles
 from engine.history.readable import Readable
-from engine.logs.eviction import FindProtected
 from engine.model.jobs.code import Code
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import ValidatedResource
@@ -39,7 +40,10 @@ class NodeHooks:
         template_form: returns a job as a document that refers to its template, or None.
         store_code: puts the code of jobs on a majority of the nodes before they are saved.
         cluster_files: returns the node's access to code and files, which it creates on first use.
-        make_room: deletes the code and files that are older than the logs that must go. It blocks.
+        make_room: free disk space before new content is refused, in this order. They block.
+        content_archives: return the places besides the nodes that may have content.
+        fetch_content: brings content here unless it is lost, or raises `NotReady`. It blocks.
+        lost_files: knows which files of runs no longer exist anywhere.
         resource_checks: check that what resources need outside the Raft log exists.
         hold_checks: find the legal holds that match nothing. They may block.
         resource_fields: by kind, returns additional API fields for each resource. It may block.
@@ -60,7 +64,10 @@ class NodeHooks:
         self.template_form: Callable[[Job], Document | None] = lambda _: None
         self.store_code: StoreCode = refuse_code
         self.cluster_files: Callable[[], ClusterFiles | None] = lambda: None
-        self.make_room: Callable[[FindProtected], None] = lambda _: None
+        self.make_room: list[Callable[[], None]] = []
+        self.content_archives: list[Callable[[], Sequence[ContentArchive]]] = []
+        self.fetch_content: Callable[[ContentId], None] = lambda _: None
+        self.lost_files: Callable[[], LostFiles] = LostFiles
         self.resource_checks: list[Confirm] = []
         self.hold_checks: list[CheckHolds] = []
         self.resource_fields: dict[str, Callable[[Sequence[Resource]], Iterable[Document]]] = {}

@@ -378,7 +378,7 @@ class Node:
 
     def free_full_disk(self) -> None:
         """Delete old files and logs if the disk is full. It blocks, and works after a failure."""
-        free_full_disk(self._dispatch.logs, self._dispatch.contents, self._replication.view)
+        free_full_disk(self._dispatch.logs, self._replication.view)
 
     def end_tasks(self) -> None:
         """Cancel all tasks, so that the node proposes no more commands."""

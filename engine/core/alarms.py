@@ -54,6 +54,7 @@ class AlarmCode(StrEnum):
     # Disks and history
     DISK_FAILED = "disk_failed", "operations/recovery#disk-failures"
     DISK_ALMOST_FULL = "disk_almost_full", f"{_HELP}#disks-and-history"
+    RESULTS_FILLING_DISK = "results_filling_disk", f"{_HELP}#disks-and-history"
     LOGS_HELD = "logs_held", f"{_HELP}#disks-and-history"
     LOGS_DROPPED = "logs_dropped", f"{_HELP}#disks-and-history"
     DISK_HUNG = "disk_hung", "operations/recovery#disk-failures"
@@ -66,6 +67,7 @@ class AlarmCode(StrEnum):
     HISTORY_LOST = "history_lost", f"{_HELP}#disks-and-history"
     RETENTION_BLOCKED = "retention_blocked", f"{_HELP}#disks-and-history"
     BACKUP_FAILING = "backup_failing", f"{_HELP}#disks-and-history"
+    RECOVERY_KEY_MISSING = "recovery_key_missing", "operations/backup-and-restore#the-recovery-key"
     COLD_STORAGE_FAILING = "cold_storage_failing", f"{_HELP}#disks-and-history"
     # Jobs and workers
     LONG_WAIT = "long_wait", f"{_HELP}#a-run-is-stuck"

@@ -83,7 +83,7 @@ class ContentStore:
         self._lock = threading.RLock()
         self._used: Space | None = None
         self.make_room: Callable[[], None] = lambda: None
-        """Deletes old files and logs. It is called before new content is refused."""
+        """Frees disk space. It is called before new content is refused."""
 
     @property
     def is_in_use(self) -> bool:
@@ -111,7 +111,7 @@ class ContentStore:
         try:
             with incoming.open("xb") as file:
                 for chunk in chunks:
-                    self._require_room()
+                    self.require_room()
                     digest.update(chunk)
                     file.write(chunk)
             content = ContentId(area, namespace, digest.hexdigest())
@@ -133,7 +133,7 @@ class ContentStore:
         """
         name = hashlib.sha256(repr((content, sender)).encode()).hexdigest()
         incoming = self.incoming(content.area, name)
-        self._require_room()
+        self.require_room()
         with incoming.open("ab") as file:
             if offset > (received := file.tell()):
                 return received
@@ -161,7 +161,8 @@ class ContentStore:
         (self._data_dir / area / _INCOMING).mkdir(exist_ok=True)
         return self._data_dir / area / _INCOMING / name
 
-    def _require_room(self) -> None:
+    def require_room(self) -> None:
+        """Make room if the disk lacks its reserve, and raise `OSError` if that does not help."""
         # A run's own folder can fill the disk for less time than the periodic check takes.
         if not Disk.of(self._data_dir).has_space():
             self.make_room()

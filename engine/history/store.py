@@ -17,6 +17,7 @@ from typing import Any, Final
 import duckdb
 
 from engine.core.clock import Clock
+from engine.core.ids import Instant
 from engine.history.export.exporter import INTERVAL_S, Exporter
 from engine.history.export.files import mark_for_rewrite
 from engine.history.export.jobs import JobsSource
@@ -83,6 +84,8 @@ class History:
         self.node_retention = retention
         self.cluster_retention: Callable[[], Retention | None] = lambda: None
         self.held: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
+        self.kept_results: Callable[[Retention, Instant], LegalHoldScope] = lambda *_: NOTHING_HELD
+        """Returns the runs that a policy leaves at a time, because they are current results."""
         self.held_locally: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
         """Like `held`, but it needs no leader, and so may lack a hold that other nodes have."""
         self.is_standby: Callable[[], bool] = lambda: False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -70,8 +71,8 @@ class Disk(NamedTuple):
             size = max(size, used.size - int(bytes_max * (1 - MARGIN)))
         return Space(size, files)
 
-    def spare_bytes(self, used: Space, bytes_max: int) -> int:
-        """Return how many bytes of old logs can be added without causing a shortage soon."""
+    def spare_bytes(self, used: Space, bytes_max: int = sys.maxsize) -> int:
+        """Return how many bytes of logs or results can be added without a shortage soon."""
         on_disk = self.free.size - self._wanted_free(used).size * (1 + 2 * MARGIN)
         return int(min(on_disk, bytes_max * (1 - 2 * MARGIN) - used.size))
 

@@ -111,7 +111,6 @@ class LogStore:
     Attributes:
         on_change: called in any thread with each log that this machine should pass on.
         successes_of: returns the logs of a job's latest successful runs, newest first.
-        other_space: returns the space of the code and files, which count toward the same limits.
         added_bytes: how much has been written since the start.
         writing: the logs that commands are writing on this machine.
     """
@@ -129,7 +128,6 @@ class LogStore:
         self.disk_bytes_max = disk_bytes_max
         self.on_change: Callable[[LogId], None] = lambda _: None
         self.successes_of: Callable[[JobId], list[LogId]] = lambda _: []
-        self.other_space: Callable[[], Space] = lambda: NOTHING
         self.added_bytes = 0
         self.writing: set[LogId] = set()
         self._lock = threading.RLock()
@@ -251,9 +249,9 @@ class LogStore:
         return self.disk().has_space()
 
     def used(self) -> Space:
-        """Return the space that all logs, code and files take."""
+        """Return the space that all logs take."""
         loose = (file.space for file in self.loose_files())
-        return reduce(Space.plus, loose, self.archive.used().plus(self.other_space()))
+        return reduce(Space.plus, loose, self.archive.used())
 
     def shortage(self) -> Space:
         """Return how much of the logs must be deleted."""

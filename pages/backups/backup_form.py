@@ -12,6 +12,7 @@ import streamlit as st
 from app.console.widgets.format import manual_link
 from app.console.widgets.resource_form import Fields, ResourceForm
 from pages.backups.location_fields import location_fields
+from pages.backups.recovery_key import create_recovery_key
 
 NIGHTLY, INTERVAL = "Every night", "At an interval"
 SCHEDULES: Final[dict[str, Fields]] = {
@@ -40,7 +41,9 @@ def backup_form(form: ResourceForm) -> None:
     st.caption("Between full snapshots, changes are copied every minute.")
     form.show_remaining(without=["connection", *chain(*SCHEDULES.values())])
     if form.submit_button():
-        form.close(form.save(form.values()))
+        backup = form.save(form.values())
+        create_recovery_key(form.console, backup["name"])
+        form.close(backup)
 
 
 def restore_command(backup: Mapping[str, Any]) -> None:
@@ -50,7 +53,6 @@ def restore_command(backup: Mapping[str, Any]) -> None:
     st.caption("To restore the latest state, run this command. Add `--at TIME` for an earlier one.")
     st.code(f"chronos restore {shlex.join(arguments)}", language=None, wrap_lines=True)
     st.caption(
-        "Backups do not contain `secrets.key`, the file in the data directory that decrypts "
-        "secrets. Keep a copy of it elsewhere. "
+        "It asks for the recovery key, and restores jobs, history, results, code and secrets. "
         + manual_link("operations/backup-and-restore#restore", "How to restore")
     )

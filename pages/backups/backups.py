@@ -17,6 +17,7 @@ from app.console.widgets.resource_form import edit_link, is_form_open, status_ac
 from pages.backups.backup_form import backup_form, restore_command
 from pages.backups.location_error import location_error
 from pages.backups.location_fields import same_disk_warning
+from pages.backups.recovery_key import recovery_key_notice, replace_key_button
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -71,6 +72,7 @@ def _backup_card(
     title = f"{plain(name)} &nbsp; {BADGES[status['state']]}"
     with section(title, plain(_describe_schedule(spec)), key=f"backup_{name}"):
         location_error(console, name, status["fault"], console.client.backups.take_over)
+        recovery_key_notice(console, name, has_key=status["has_recovery_key"])
         if status["since"]:
             start = "Before this error, you could" if status["fault"] else "You can"
             st.markdown(
@@ -88,6 +90,8 @@ def _backup_card(
                     lambda key: console.client.backups.run(name, idempotency_key=key),
                     "A full snapshot is being taken and verified",
                 )
+            if status["has_recovery_key"]:
+                replace_key_button(console, name)
             edit_link(console, "backup", name)
 
 

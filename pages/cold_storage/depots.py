@@ -37,7 +37,7 @@ def render(console: Console) -> None:
     if not depots:
         empty_state(
             "No cold storage yet",
-            "The attempts of old runs can be moved from the nodes' disks to a bucket or a folder, "
+            "Old attempts, logs and results can move from the nodes to a bucket or a folder, "
             "where you can still query them.",
             key="depots",
         )
@@ -76,7 +76,7 @@ def render(console: Console) -> None:
 def _new_location(form: ResourceForm) -> None:
     if not location_fields(form, default_name="archive"):
         return
-    form.show({"after": {"x-label": "Move attempts older than"}})
+    form.show({"after": {"x-label": "Move data older than"}})
     form.show_remaining(without=["connection"])
     if form.submit_button():
         form.close(form.save(form.values()))

@@ -74,8 +74,7 @@ def render(console: Console) -> None:
             "Rotate encryption key",
             "rotate_key",
             "All login sessions, including yours, acknowledgement links and callback tokens of "
-            "running attempts become invalid. **Afterwards, copy `secrets.key` again:** "
-            "your old copy cannot decrypt new backups.",
+            "running attempts become invalid.",
             lambda: _rotate_key(console),
             icon=":material/autorenew:",
         )
@@ -85,7 +84,7 @@ def _rotate_key(console: Console) -> None:
     console.submit(
         "rotate_key",
         lambda key: console.client.secrets.rotate_encryption_key(idempotency_key=key),
-        "The key was rotated. Copy secrets.key from a node again",
+        "The key was rotated",
     )
 
 

@@ -35,6 +35,7 @@ SERVERS = {
     "rabbitmq": "rabbitmq",
     "ray": r"(?<![a-z])ray(?![a-z])",
     "redis": "redis",
+    "seaweedfs": "seaweedfs",
     "slurm": "slurm",
     "sshd": "ssh",
     "vault": "vault",

@@ -12,10 +12,11 @@ import duckdb
 
 from app.api.problems import not_found
 from app.features.audit.schemas import UnsearchableFile
-from app.features.logs.redacted_files import files_by_run, judge_file
+from app.features.logs.redacted_files import FileVerdict, files_by_run, judge_file
 from app.node.context import NodeContext
 from engine.core import limits
 from engine.core.clock import FOREVER_US
+from engine.core.errors import NotReady
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.files.store import ContentId
 from engine.files.unpacking.unpacker import Unpacker
@@ -173,7 +174,12 @@ def _search_files(
     """Add a run's unsearchable files to its match, and an example if only a file changes."""
     example, unsearchable = match.example, list[UnsearchableFile]()
     for content, name in files.items():
-        verdict = judge_file(node.dispatch.contents.path(content), replacer, unpacker)
+        try:
+            node.hooks.fetch_content(content)  # it may be only in cold storage
+            verdict = judge_file(node.dispatch.contents.path(content), replacer, unpacker)
+        except NotReady as error:
+            problem = f"{error}; whoever has it deletes it if it has the text"
+            verdict = FileVerdict(is_deleted=False, problem=problem)
         shown = replacer.replace(name)
         if verdict.is_deleted:
             example = example or f"the file {shown} is deleted"

@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Routes, Service, any_resource
 
 FEATURE = Feature(
-    requires=("files", "plugins"),
+    requires=("files", "logs", "plugins"),
     setup="hooks:setup",
     routes=(
         Routes("api:router", under=("/api/v1/backups/-", "/api/v1/backups/*/-")),

@@ -7,6 +7,7 @@ from typing import Annotated, Final
 import typer
 
 from app.cli.output import Output, OutputOption, show
+from app.cli.recovery_keys import describe_recovery_key
 from app.cli.resources import add_status, commands_of
 from app.cli.session import connected
 
@@ -35,6 +36,21 @@ def run(
     with connected(context) as client:
         response = client.backups.run(name)
     show(response, output, [f"backup {name} started"])
+
+
+@app.command("recovery-key")
+def recovery_key(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the backup.")],
+    replace: Annotated[
+        bool, typer.Option("--replace", help="Replace a key that is lost or has leaked.")
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Create the key with which a restore decrypts a backup's secrets. It is shown only once."""
+    with connected(context) as client:
+        response = client.backups.create_recovery_key(name, replace=replace)
+    show(response, output, [describe_recovery_key(f"the backup {name}", response["recovery_key"])])
 
 
 @app.command("take-over")

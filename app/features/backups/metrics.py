@@ -8,7 +8,9 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.features.backups.recovery_key import public_key_of
 from app.node.context import NodeContext
+from app.node.datadir import KEYS
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import MINUTE_US, SECOND_US
 from engine.core.ids import Instant
@@ -109,3 +111,17 @@ def collector(node: NodeContext) -> BackupMetrics:
 def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     if not node.is_standby():
         yield from backup_alarms(node.view, node.clock.now_us(), node.control.uptime_s())
+        yield from _recovery_key_alarms(node)
+
+
+def _recovery_key_alarms(node: NodeContext) -> Iterator[Alarm]:
+    """Yield an alarm for each backup from which the cluster's secrets could not be restored."""
+    for backup in node.view.resources(BACKUP):
+        lacks_key = backup.body.get("enabled", True) and not public_key_of(backup)
+        if lacks_key and (node.data_dir / KEYS).exists():
+            yield Alarm(
+                AlarmCode.RECOVERY_KEY_MISSING,
+                f"backup {backup.name} cannot restore secrets and passwords: it has no recovery "
+                f"key; run chronosctl cluster backup recovery-key {backup.name}",
+                backup.name,
+            )

@@ -4,10 +4,13 @@
                     /rows-000000000000000000-000000000000012000-001766556000000000
                     /log-000000000000012000-000000000000012345-001766556060000000
                     /module-SHA256, one for each plugin
+                    /code-NAMESPACE-SHA256, one for each version of a job's code
+                    /keys-VERSION, the file `secrets.key`, encrypted for the recovery key
                     /cluster-LOG_ID, the identity and members of the cluster that wrote the chain
 
 A chain starts with a full copy, and each later piece continues where the previous one ends. A
 backup can therefore be read without the cluster, and only the list of members is ever modified.
+The files of runs are beside the chains; see `stored_results.py`.
 """
 
 from __future__ import annotations
@@ -38,6 +41,7 @@ _NAME: Final = re.compile(r"(\d{8}T\d{6}Z)/(state|rows|log)-(\d{18})-(\d{18})-(\
 
 _MODULE: Final = re.compile(r"(\d{8}T\d{6}Z)/module-([0-9a-f]{64})")
 _CODE: Final = re.compile(r"(\d{8}T\d{6}Z)/code-([^/]+)-([0-9a-f]{64})")
+_KEYS: Final = re.compile(r"(\d{8}T\d{6}Z)/keys-([0-9a-f]+)")
 _IDENTITY: Final = re.compile(r"(\d{8}T\d{6}Z)/cluster-(\w+)")
 _lines = msgspec.msgpack.Decoder(list[Line])
 
@@ -85,6 +89,16 @@ class PackedCode(NamedTuple):
         return f"code-{self.namespace}-{self.digest}"
 
 
+class SealedKeys(NamedTuple):
+    """A version of the file `secrets.key`, which only the recovery key opens."""
+
+    version: str
+
+    @property
+    def name(self) -> str:
+        return f"keys-{self.version}"
+
+
 class Identity(NamedTuple):
     """The file with the `Membership` of the cluster that wrote a chain."""
 
@@ -105,6 +119,7 @@ class Chain:
     log: list[Piece] = field(default_factory=list)
     modules: set[str] = field(default_factory=set)
     code: set[PackedCode] = field(default_factory=set)
+    keys: set[SealedKeys] = field(default_factory=set)
     size: int = 0
     log_id: str = ""
     """Identifies the Raft log that it copies. Chains of older releases have none."""
@@ -179,6 +194,10 @@ def chains_of(files: Iterable[tuple[str, int]]) -> list[Chain]:
             chain = chains[match[1]]
             chain.name, chain.size = match[1], chain.size + size
             chain.code.add(PackedCode(match[2], match[3]))
+        elif match := _KEYS.fullmatch(path):
+            chain = chains[match[1]]
+            chain.name = match[1]
+            chain.keys.add(SealedKeys(match[2]))
         elif match := _IDENTITY.fullmatch(path):
             chain = chains[match[1]]
             chain.name, chain.log_id = match.groups()

@@ -13,9 +13,12 @@ from app.features.backups.later_runs import LaterRuns
 from app.features.backups.lineage import select_chains, writer_of
 from app.features.backups.pieces import Chain, Module, PackedCode, RestorePlan
 from app.features.backups.reading import entries, load, load_rows
+from app.features.backups.restored_keys import KeySources
+from app.features.backups.restored_results import restore_results
 from app.features.backups.storage import Storage
 from app.features.plugins.catalog import modules_of
 from app.features.plugins.files import ModuleFiles
+from app.node.datadir import STAGING
 from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData
 from engine.core.ids import Instant, new_request_id
@@ -56,6 +59,7 @@ def restore(
     is_new_region: bool = False,
     chain_name: str = "",
     repeats_runs: bool = False,
+    keys: KeySources | None = None,
     report: Callable[[str], object] = lambda _: None,
 ) -> RestoredPosition:
     """Restore a data directory to a point in time, by default the backup's latest.
@@ -67,7 +71,8 @@ def restore(
         is_new_region: whether the result will be a new cluster alongside the original one.
         chain_name: selects a cluster by its newest chain, if several have written to the location.
         repeats_runs: whether the runs that followed `until_us` may run again.
-        report: receives the lines that describe those runs.
+        keys: the sources of the encryption keys. Without any, the keys are not restored.
+        report: receives the lines that describe those runs, and the files that are left out.
 
     Raises:
         NotInBackup: the backup does not cover that time.
@@ -93,6 +98,8 @@ def restore(
             reached = RestoredPosition(line.entry, line.at_us)
             if history.lag > HISTORY_LAG_MAX:
                 history.wait_for(line.entry - HISTORY_LAG_MAX // 2, HISTORY_TIMEOUT_S)
+        if keys:
+            keys.restore(replica.view, _sealed_keys(storage, chains), data_dir)
         if until_us is not None:
             later = LaterRuns(storage, replica.view, report)
             later.read(chains[chains.index(chain) :], data_dir)
@@ -113,11 +120,19 @@ def restore(
         _put_modules(storage, chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
         _put_code(storage, chain, data_dir)
         _warn_about_missing_code(replica.view, chain)
+        kept_dir = data_dir.parent if data_dir.name == STAGING else None
+        restore_results(storage, replica.view, history, kept_dir, report)
         write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())
         write_membership(data_dir / "raft", StoredMembership(identity))
     finally:
         history.stop()
     return reached
+
+
+def _sealed_keys(storage: Storage, chains: Iterable[Chain]) -> list[bytes]:
+    """Return the copies of `secrets.key` in all chains. A later one has the earlier keys too."""
+    names = (f"{chain.name}/{keys.name}" for chain in chains for keys in chain.keys)
+    return [b"".join(storage.chunks(name)) for name in names]
 
 
 def _put_modules(storage: Storage, chain: Chain, named: Iterable[str], data_dir: Path) -> None:

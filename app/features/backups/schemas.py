@@ -19,8 +19,18 @@ class BackupStatus(ResponseModel):
     checked_at: str | None
     """When a snapshot was last test-restored and found to match the cluster's state."""
     size_bytes: int
+    has_recovery_key: bool
+    """Whether the backup holds `secrets.key`, encrypted for a recovery key."""
     error: str
     """The error that has stopped the backup from progressing, if any."""
+
+
+class NewRecoveryKey(ResponseModel):
+    """The key with which a restore decrypts a backup's secrets."""
+
+    backup: str
+    recovery_key: str
+    """It is in this response only. The cluster does not store it."""
 
 
 class BackupFolders(ResponseModel):

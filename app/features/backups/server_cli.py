@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import sys
 from datetime import datetime
 from pathlib import Path
-from typing import Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from app.cli.recovery_keys import describe_recovery_key
 from app.cli.serve import ConfigFile, DataDir, configured_data_dir, report_errors
 from app.cli.times import PAST_TIME, format_time
 from app.features.backups.messages import StorageLocation
@@ -19,26 +21,42 @@ from engine.core.errors import ChronosError
 from engine.core.version import VERSION
 from engine.raft.membership import read_membership
 
+if TYPE_CHECKING:
+    from app.features.backups.restored_keys import KeySources
+
 BUCKET: Final = "s3://"
+KEY_VARIABLE: Final = "CHRONOS_RECOVERY_KEY"
 
 Archive = Annotated[Path, typer.Argument(help="Path of the backup archive, a .tar.gz file.")]
 
 
-def backup(archive: Archive, config: ConfigFile = None, data_dir: DataDir = None) -> None:
-    """Archive a stopped node's data directory into one file.
+def backup(
+    archive: Archive,
+    config: ConfigFile = None,
+    data_dir: DataDir = None,
+    recovery_key: Annotated[
+        str,
+        typer.Option(
+            envvar=KEY_VARIABLE, help="An existing recovery key to use instead of a new one."
+        ),
+    ] = "",
+) -> None:
+    """Archive a stopped node's data, results and secrets into one file.
 
     To back up a cluster in this way, stop one of its followers.
     """
+    from app.features.backups.recovery_key import RecoveryKey, seal_key_file  # slow to import
+
     folder = configured_data_dir(config, data_dir)
     with report_errors():
-        count = back_up(folder, archive, VERSION)
+        key = RecoveryKey.parse(recovery_key) if recovery_key else RecoveryKey.generate()
+        sealed = seal_key_file(folder, key.public)
+        count = back_up(folder, archive, VERSION, sealed.data if sealed else b"")
     typer.echo(
         f"archived {count} files of {folder} in {archive}; it contains job data, so keep it safe"
     )
-    if (folder / KEYS).exists():
-        typer.echo(
-            f"{KEYS} decrypts the secrets and is not in the archive: keep a copy of it elsewhere"
-        )
+    if sealed and not recovery_key:
+        typer.echo(describe_recovery_key("this archive", key.text))
 
 
 def restore(
@@ -86,6 +104,17 @@ def restore(
         bool,
         typer.Option("--repeat-runs", help="Let the runs that followed the --at time run again."),
     ] = False,
+    recovery_key: Annotated[
+        str,
+        typer.Option(
+            envvar=KEY_VARIABLE,
+            help="The backup's recovery key, which decrypts its secrets. A terminal asks for it.",
+        ),
+    ] = "",
+    without_secrets: Annotated[
+        bool,
+        typer.Option("--without-secrets", help="Restore even if secrets cannot be decrypted."),
+    ] = False,
 ) -> None:
     """Restore a data directory from a backup, after verifying all of the backup's files."""
     folder = configured_data_dir(config, data_dir)
@@ -94,6 +123,7 @@ def restore(
             raise ChronosError("a new region needs its own backup location: omit --take-over")
         if repeat_runs and not at:
             raise ChronosError("--repeat-runs applies to the runs after a point in time: add --at")
+        keys = _key_sources(folder, recovery_key, may_lack_keys=without_secrets)
         # An online backup is a bucket or a folder, and an archive is a single file.
         is_online_backup = source.startswith(BUCKET) or Path(source).is_dir()
         if is_online_backup:
@@ -102,6 +132,7 @@ def restore(
                 folder,
                 at,
                 chain,
+                keys,
                 replace=replace,
                 is_new_region=new_region,
                 take_over=take_over,
@@ -115,15 +146,28 @@ def restore(
             option = "--new-region" if new_region else "--chain" if chain else "--take-over"
             raise ChronosError(f"{option} requires a cluster's online backup, not an archive")
         else:
-            manifest = restore_archive(Path(source), folder, replace=replace)
+            manifest = restore_archive(
+                Path(source), folder, replace=replace, restore_keys=keys.restore_into_archive
+            )
             message = f"{len(manifest['files'])} files are in {folder}"
     typer.echo(f"{message}; start the node, and then let the others join it")
-    if not (folder / KEYS).exists():
-        typer.echo(
-            f"chronos: warning: {folder / KEYS} is missing, and backups do not contain it. Copy "
-            "it there, or the node cannot decrypt any password, secret or channel.",
-            err=True,
-        )
+
+
+def _key_sources(folder: Path, recovery_key: str, *, may_lack_keys: bool) -> KeySources:
+    from app.features.backups.recovery_key import RecoveryKey  # slow to import
+    from app.features.backups.restored_keys import KeySources
+
+    def ask() -> RecoveryKey | None:
+        if not sys.stdin.isatty():
+            return None
+        return RecoveryKey.parse(typer.prompt("Recovery key", hide_input=True, err=True))
+
+    return KeySources(
+        key_file=folder / KEYS,
+        recovery_key=RecoveryKey.parse(recovery_key) if recovery_key else None,
+        ask=ask,
+        may_lack_keys=may_lack_keys,
+    )
 
 
 def _restore_online_backup(
@@ -131,6 +175,7 @@ def _restore_online_backup(
     folder: Path,
     time_text: str,
     chain: str,
+    keys: KeySources,
     *,
     replace: bool,
     is_new_region: bool,
@@ -160,6 +205,7 @@ def _restore_online_backup(
             is_new_region=is_new_region,
             chain_name=chain,
             repeats_runs=repeats_runs,
+            keys=keys,
             report=lambda line: typer.echo(line, err=True),
         )
         if take_over:

@@ -82,6 +82,16 @@ class Storage:
             if info.is_file
         ]
 
+    def folders(self) -> list[str]:
+        """List the names of the folders at the top of the location."""
+        from pyarrow import fs
+
+        with self._wrap_os_errors():
+            infos = self._fs.get_file_info(
+                fs.FileSelector(self._full_path(""), allow_not_found=True)
+            )
+        return [info.base_name for info in infos if info.type == fs.FileType.Directory]
+
     def walk(self, folder: str) -> Iterator[str]:
         """Yield the names of the files below a folder, with only one folder's list in memory."""
         from pyarrow import fs
@@ -110,6 +120,21 @@ class Storage:
         """Return whether the location has a file."""
         with self._wrap_os_errors():
             return bool(self._fs.get_file_info(self._full_path(name)).is_file)
+
+    def size(self, name: str) -> int | None:
+        """Return a file's size, or None if the location lacks it."""
+        with self._wrap_os_errors():
+            info = self._fs.get_file_info(self._full_path(name))
+        return int(info.size) if info.is_file else None
+
+    def chunks(self, name: str) -> Iterator[bytes]:
+        """Yield a stored file in parts of a bounded size."""
+        with (
+            self._wrap_os_errors(),
+            self._fs.open_input_stream(self._full_path(name), compression=None) as file,
+        ):
+            while chunk := file.read(PIECE_BYTES):
+                yield chunk
 
     def owner(self) -> Owner:
         """Return the location's owner, which has no cluster ID if none is recorded."""
@@ -151,6 +176,11 @@ class Storage:
         """Record a cluster as the location's owner, whichever owned it before."""
         self._upload(BytesIO(msgspec.json.encode(owner)), OWNER_FILE)
 
+    def write_json(self, name: str, value: object) -> None:
+        """Write a small JSON file."""
+        self.claim()
+        self._upload(BytesIO(msgspec.json.encode(value)), name)
+
     def put(self, source: Path, name: str) -> None:
         """Upload a file to the storage location atomically."""
         self.claim()
@@ -181,7 +211,8 @@ class Storage:
             else:
                 target = Path(self._full_path(name))
                 target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-                part = target.with_name(f".{target.name}.part")
+                # Several nodes may store the same result at once.
+                part = target.with_name(f".{target.name}.{os.urandom(4).hex()}.part")
                 output = open_atomically(target, temporary=part, fsync=True)
             with output as copy:
                 shutil.copyfileobj(file, copy, PIECE_BYTES)

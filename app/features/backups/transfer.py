@@ -17,6 +17,7 @@ from app.features.backups.ownership import OWNER_FILE, ForeignLocation
 from app.features.backups.pieces import NotInBackup, RestorePlan, chains_of
 from app.features.backups.reading import entries, load, load_rows
 from app.features.backups.storage import Storage, StorageAccessError
+from app.features.backups.stored_results import BACKUP_FOLDER
 from engine.core.errors import CorruptData, InvalidDocument, Problem
 from engine.history.storage.transfer import unpack
 from engine.raft.replica import Replica
@@ -46,7 +47,9 @@ def upload(folder: Path, task: TransferTask) -> Iterator[BackupFile]:
             storage.remove(chain)
         if task.is_asking:
             storage.claim()  # before the caller takes a snapshot that it could not store
-            yield from (BackupFile(name, size) for name, size in storage.files(task.chain))
+            for chain in [task.chain] if task.chain else storage.folders():
+                if chain != BACKUP_FOLDER:
+                    yield from (BackupFile(name, size) for name, size in storage.files(chain))
 
 
 def _is_present(storage: Storage, task: TransferTask) -> bool:

@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from app.features.backups.pieces import PackedCode
+from app.features.backups.result_copier import ResultCopier
 from app.features.backups.snapshots import copy_state
 from app.features.backups.writer import BackupWriter
 from app.features.files.copier import ContentCopier, ContentGone
@@ -31,6 +32,7 @@ def backup_writer(node: NodeContext) -> BackupWriter:
         modules=node.get(plugin_runner).files,
         folder=node.data_dir / "copying",
         allowed=node.config.cluster.backup_folders,
+        open_results=partial(ResultCopier, node),
         find_code=partial(_stored_code, node),
     )
 

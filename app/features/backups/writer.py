@@ -10,7 +10,7 @@ import asyncio
 import shutil
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Final, Protocol
 
 import duckdb
 import msgspec
@@ -37,10 +37,12 @@ from app.features.backups.pieces import (
     PackedCode,
     Piece,
     RestorePlan,
+    SealedKeys,
     chain_name,
     chains_of,
     pack_entries,
 )
+from app.features.backups.recovery_key import public_key_of, seal_key_file
 from app.features.backups.used_location import (
     describe_location,
     last_change_us,
@@ -89,6 +91,16 @@ FindCode = Callable[[], Awaitable[Mapping[PackedCode, Path]]]
 """A function that returns the files on this node with the code of all jobs."""
 
 
+class Results(Protocol):
+    """The files of runs in one backup. `ResultCopier` describes the members."""
+
+    problem: str
+
+    async def copy(self) -> None: ...
+
+    async def expire(self, oldest_chain_us: Instant) -> int: ...
+
+
 async def _no_code() -> Mapping[PackedCode, Path]:
     return {}
 
@@ -108,15 +120,28 @@ class BackupUploader:
         worker: the subprocess.
         task: names the destination of the pieces, and the cluster that sends them.
         folder: the staging directory from which the subprocess reads them.
+        results: copies the files of runs, which are in no chain.
+        recovery_key: the public half of the backup's recovery key, or "" if it has none.
     """
 
-    def __init__(self, worker: WorkerProcess[BackupFile], task: TransferTask, folder: Path):
+    def __init__(
+        self,
+        worker: WorkerProcess[BackupFile],
+        task: TransferTask,
+        folder: Path,
+        results: Results,
+        recovery_key: str,
+    ):
+        self.results, self.recovery_key = results, recovery_key
         self._worker = worker
         self._task = task
         self._folder = folder
 
     async def send(
-        self, chain: str, piece: Piece | Module | PackedCode | Identity, data: bytes = b""
+        self,
+        chain: str,
+        piece: Piece | Module | PackedCode | SealedKeys | Identity,
+        data: bytes = b"",
     ) -> None:
         """Upload one piece of a backup. Without `data`, it is read from the staging directory."""
         if data:
@@ -155,6 +180,7 @@ class BackupWriter:
         modules: the plugin modules, of which the log holds only digests.
         folder: the staging directory for files that are being uploaded.
         allowed: the only local directories in which backups may be stored.
+        open_results: returns what copies the files of runs to a location.
         find_code: finds the code of jobs, of which the log also holds only digests.
     """
 
@@ -173,8 +199,11 @@ class BackupWriter:
         modules: ModuleFiles,
         folder: Path,
         allowed: Sequence[Path],
+        open_results: Callable[[StorageLocation, Claimant], Results],
         find_code: FindCode = _no_code,
     ):
+        self._open_results = open_results
+        self._results: dict[str, tuple[StorageLocation, Results]] = {}
         self._find_code = find_code
         self._node = node
         self._store = store
@@ -303,8 +332,13 @@ class BackupWriter:
         )
         task = TransferTask(place=location, claimant=claimant, may_be_empty=is_new)
         await asyncio.to_thread(_recreate_directory, folder)
+        known_location, results = self._results.get(backup.name, (None, None))
+        # A new copier compares all results with the location, and an earlier one only new ones.
+        if results is None or wants_state or location != known_location:
+            results = self._open_results(location, claimant)
+            self._results[backup.name] = location, results
         async with WorkerProcess(UPLOAD, BackupFile, folder, nice=NICE) as worker:
-            uploader = BackupUploader(worker, task, folder)
+            uploader = BackupUploader(worker, task, folder, results, public_key_of(backup))
             advanced = None if wants_state else await self._write_increment(uploader, archived)
             written = advanced or await self._write_snapshot(uploader, backup, archived)
             is_test_due = not spec.daily_at and self._clock.now_us() - written.checked_us >= DAY_US
@@ -313,7 +347,9 @@ class BackupWriter:
                 written = await self._prune(uploader, spec, written)
         is_recorded = rules_at(self._store.view.level()).records_backup_locations
         used = with_earlier_writers(found, archived) if is_recorded else UNSET
-        return structs.replace(written, location=used, fault="", is_location_wrong=UNSET)
+        return structs.replace(
+            written, location=used, fault=results.problem, is_location_wrong=UNSET
+        )
 
     async def _write_increment(
         self, uploader: BackupUploader, recorded: BackupProgress
@@ -336,7 +372,7 @@ class BackupWriter:
         index = await self._copy_state(folder / STATE)
         point = Piece(STATE, 0, index, self._tail.time_at(index) or self._store.view.now_us)
         await self._copy_modules(uploader, chain)
-        await self._copy_code(uploader, chain)
+        await self._copy_outside_log(uploader, chain)
         if archived.through:
             await self._copy_log(uploader, chain, archived, point)
         await self._copy_history(uploader, archived, point)
@@ -369,6 +405,7 @@ class BackupWriter:
         if expired := {chain.name for chain in chains if chain.last_us < old_us} - {verified.chain}:
             chains = await uploader.prune_and_list(remove=sorted(expired))
         end = RestorePlan.up_to([chain for chain in chains if chain.name == verified.chain]).end
+        result_bytes = await uploader.results.expire(chains[0].begun_us)
         restorable = (
             state.at_us for chain in chains for state in chain.states[:1] if chain.plan(state.at_us)
         )
@@ -377,7 +414,7 @@ class BackupWriter:
             since_us=next(restorable, verified.point_us),
             through=end.upto,
             through_us=end.at_us,
-            size=sum(chain.size for chain in chains),
+            size=sum(chain.size for chain in chains) + result_bytes,
             checked_us=self._clock.now_us(),
         )
 
@@ -432,7 +469,7 @@ class BackupWriter:
             return archived
         upto, at_us = max(ends)
         piece = Piece(LOG, archived.through, upto, at_us)
-        await self._copy_code(uploader, chain)
+        await self._copy_outside_log(uploader, chain)
         await uploader.send(archived.chain, piece, await asyncio.to_thread(pack_entries, lines))
         return structs.replace(archived, through=upto, through_us=at_us)
 
@@ -446,8 +483,19 @@ class BackupWriter:
             await uploader.send(chain.name, Module(digest), data)
             chain.modules.add(digest)
 
+    async def _copy_outside_log(self, uploader: BackupUploader, chain: Chain) -> None:
+        """Upload what log entries only refer to. Call this once the next file's are known."""
+        await self._copy_keys(uploader, chain)
+        await self._copy_code(uploader, chain)
+        await uploader.results.copy()
+
+    async def _copy_keys(self, uploader: BackupUploader, chain: Chain) -> None:
+        sealed = await asyncio.to_thread(seal_key_file, self._data_dir, uploader.recovery_key)
+        if sealed and (piece := SealedKeys(sealed.version)) not in chain.keys:
+            await uploader.send(chain.name, piece, sealed.data)
+            chain.keys.add(piece)
+
     async def _copy_code(self, uploader: BackupUploader, chain: Chain) -> None:
-        """Upload the code that a backup lacks. Call this once the next file's entries are known."""
         for code, path in (await self._find_code()).items():
             if code not in chain.code:
                 await uploader.send(chain.name, code, await asyncio.to_thread(path.read_bytes))

@@ -16,7 +16,6 @@ from app.features.changes.ranking import Change, Weight, words_of
 from app.features.changes.records import StepRecord
 from app.features.changes.usual import is_new_text, usual_range
 from app.features.changes.wording import quoted
-from app.features.files.tables import content_of
 from app.features.files.transfers import fetch_content
 from app.node.services import Services
 from engine.core.errors import NotReady
@@ -97,7 +96,7 @@ async def _read_parts(services: Services, name: str, files: Sequence[RunFile]) -
 
     try:
         paths = [
-            await fetch_content(services.context, content_of(each), each.file.size_bytes, "a value")
+            await fetch_content(services.context, each.content, each.file.size_bytes, "a value")
             for each in files
         ]
         return await run_in_threadpool(describe, paths)

@@ -35,7 +35,7 @@ from engine.history.retention.cold_archive import (
 )
 from engine.history.retention.cold_cache import DAYS, Day, Piece
 from engine.history.retention.cold_retention import apply_retention_to_day, retention_digest
-from engine.history.retention.policy import ClockStability, Retention
+from engine.history.retention.policy import NOTHING_HELD, ClockStability, Retention
 from engine.history.retention.requests import read_deletions
 from engine.history.store import History
 from engine.model.runs.redaction import Redaction, Replacer
@@ -163,18 +163,20 @@ class Depot:
     def shrink_local_window(self) -> None:
         """Delete this node's runs that are in cold storage, and older than `keep_on_nodes`."""
         history = self._history
-        if (days := self._policy_in_force().local_days) is None:
+        policy, now_us = self._policy_in_force(), self._clock.now_us()
+        if policy.local_days is None:
             return
-        until_us = (self._clock.now_us() // DAY_US - days) * DAY_US
-        for day in [*history.cold_storage.days().values()]:
-            is_due = day.depot == self._name and day.end_us <= until_us
-            if (
-                is_due
-                and day.pieces_for("executions")
-                and day.day not in self._left_node
-                and not self._ended.is_set()
-            ):
-                delete_local_runs(history, day)
+        until_us = (now_us // DAY_US - policy.local_days) * DAY_US
+        due_days = [
+            day
+            for day in [*history.cold_storage.days().values()]
+            if day.depot == self._name and day.end_us <= until_us
+            if day.pieces_for("executions") and day.day not in self._left_node
+        ]
+        results = history.kept_results(policy, now_us) if due_days else NOTHING_HELD
+        for day in due_days:
+            if not self._ended.is_set():
+                delete_local_runs(history, day, results)
                 self._left_node.add(day.day)
 
     def rewrite(

@@ -64,7 +64,7 @@ class ColdLogs:
     def _delete_expired(self, storage: Storage) -> None:
         """Delete the stored logs whose runs are gone."""
         removals = self._node.history.removed
-        if removals == self._applied_removals.get(storage.path) or not self._deletes_runs():
+        if removals == self._applied_removals.get(storage.path) or not deletes_runs(self._node):
             return
         logs = _stored_logs(storage)
         while page := dict(islice(logs, PAGE_LOGS)):
@@ -73,12 +73,6 @@ class ColdLogs:
                 if log.execution_id not in known:
                     storage.discard(name)
         self._applied_removals[storage.path] = removals
-
-    def _deletes_runs(self) -> bool:
-        """Return whether an unknown run was deleted, rather than lost with its history."""
-        history = self._node.history
-        with history.cursor() as db:
-            return bool(history.retention.is_on or history.bytes_max() or read_deletions(db))
 
     def _redact(self, storage: Storage) -> None:
         """Apply recent redactions and erasures to the stored logs. A file marks each as done."""
@@ -98,6 +92,13 @@ class ColdLogs:
             names = (_stored_name(storage, log) for log in logs_of(redaction))
             # The index alone could be that of an entry from before a restore.
             apply(f"redacted-{redaction.index}-{redaction.at}", names, replacer)
+
+
+def deletes_runs(node: NodeContext) -> bool:
+    """Return whether an unknown run was deleted, rather than lost with its history."""
+    history = node.history
+    with history.cursor() as db:
+        return bool(history.retention.is_on or history.bytes_max() or read_deletions(db))
 
 
 def _stored_name(storage: Storage, log: LogId) -> str:

@@ -49,7 +49,8 @@ class ColdStorageManager:
         egress: opens the connections that `depot` resources refer to.
         folder: where this node stores files in transit.
         allowed: the only local folders in which cold storage may be located.
-        maintain_logs: moves the logs that ended before a time to a location. It blocks.
+        move_files: moves the logs and results from before a time to a location. It blocks.
+        move_early: moves newer results to a location while the disk is short. It blocks.
         rewrite: applies the recent erasures and redactions to a location's history. It blocks.
     """
 
@@ -65,10 +66,13 @@ class ColdStorageManager:
         egress: Egress,
         folder: Path,
         allowed: Sequence[Path],
-        maintain_logs: Callable[[Storage, Instant], None] = lambda _storage, _until: None,
+        move_files: Callable[[Storage, Instant], None] = lambda _storage, _until: None,
+        move_early: Callable[[Storage], None] = lambda _storage: None,
         rewrite: Callable[[Depot], None] = lambda _depot: None,
     ):
-        self._maintain_logs = maintain_logs
+        self._move_files, self._move_early = move_files, move_early
+        self._writable: dict[str, Storage] = {}
+        """The locations that this cluster owned, and could write to, at their last maintenance."""
         self._rewrite = rewrite
         self._view = view
         self._history = history
@@ -97,6 +101,7 @@ class ColdStorageManager:
                     self._history.is_standby(),
                     self._membership().cluster_id,
                     self._view.resources("retention"),
+                    [redaction.index for redaction in self._view.redactions()],
                     *((resource, self._connection(resource)) for resource in resources),
                 )
                 now = self._clock.monotonic_us()
@@ -105,6 +110,8 @@ class ColdStorageManager:
                 ):
                     last_config, looked_us = config, now
                     await self.move_due_history()
+                if self._writable:
+                    await asyncio.to_thread(self.make_room)
                 await wait_for_next_poll(POLL_INTERVAL_S)
         finally:
             self._ended.set()
@@ -117,6 +124,7 @@ class ColdStorageManager:
         resources, errors = self._view.resources(DEPOT), self._history.cold_storage.errors
         for name in self._depots.keys() - {resource.name for resource in resources}:
             del self._depots[name]
+            self._writable.pop(name, None)
             errors.pop(name, None)
         for resource in resources:
             try:
@@ -159,6 +167,7 @@ class ColdStorageManager:
         await asyncio.to_thread(depot.load_manifests, preferred, before=end)
         if spec.enabled and not self._history.is_standby():
             await asyncio.to_thread(storage.claim if self._leads() else storage.check_owner)
+            self._writable[resource.name] = storage
             now = self._clock.now_us()
             until_us = now - now % DAY_US - parse_duration(spec.after)
             await asyncio.to_thread(depot.move, until_us)
@@ -166,7 +175,19 @@ class ColdStorageManager:
             await asyncio.to_thread(depot.apply_retention)
             await asyncio.to_thread(depot.shrink_local_window)
             await asyncio.to_thread(depot.delete_orphans)
-            await asyncio.to_thread(self._maintain_logs, storage, until_us)
+            await asyncio.to_thread(self._move_files, storage, until_us)
+        else:
+            self._writable.pop(resource.name, None)
+
+    def make_room(self) -> None:
+        """Move results early if the disk is short. It blocks, and is safe in any thread."""
+        for name, storage in [*self._writable.items()]:
+            try:
+                self._move_early(storage)
+            except (ChronosError, OSError) as error:
+                log.warning("moving results to cold storage failed", depot=name, error=str(error))
+                self._history.cold_storage.errors[name] = str(error)
+                self._writable.pop(name, None)  # so that no run waits for it again
 
     def _fetch(self, depot: str, name: str, path: Path) -> None:
         """Download a file from a cold storage location. Safe to call from any thread."""

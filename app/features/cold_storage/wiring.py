@@ -12,7 +12,7 @@ from engine.core.ids import Instant
 
 
 def mover(node: NodeContext) -> ColdStorageManager:
-    return ColdStorageManager(
+    manager = ColdStorageManager(
         node.id,
         node.view,
         node.history,
@@ -22,9 +22,12 @@ def mover(node: NodeContext) -> ColdStorageManager:
         egress=node.egress,
         folder=node.data_dir / "moving",
         allowed=node.config.cluster.backup_folders,
-        maintain_logs=partial(_maintain_logs, node),
+        move_files=partial(_move_files, node),
+        move_early=partial(_move_early, node),
         rewrite=partial(_rewrite, node),
     )
+    node.hooks.make_room.append(manager.make_room)
+    return manager
 
 
 def _rewrite(node: NodeContext, depot: Depot) -> None:
@@ -35,7 +38,16 @@ def _rewrite(node: NodeContext, depot: Depot) -> None:
     depot.rewrite(node.view.erased_names(), redactions)
 
 
-def _maintain_logs(node: NodeContext, storage: Storage, until_us: Instant) -> None:
+def _move_files(node: NodeContext, storage: Storage, until_us: Instant) -> None:
     from app.features.cold_storage.logs import ColdLogs  # most nodes have no cold storage
+    from app.features.cold_storage.results import ColdResults
 
+    if node.dispatch.contents.is_in_use:
+        node.get(ColdResults).maintain(storage, until_us)
     node.get(ColdLogs).maintain(storage, until_us)
+
+
+def _move_early(node: NodeContext, storage: Storage) -> None:
+    from app.features.cold_storage.results import ColdResults  # most nodes have no cold storage
+
+    node.get(ColdResults).make_room(storage)

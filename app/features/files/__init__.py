@@ -18,7 +18,7 @@ def _has_content(node: NodeContext) -> bool:
 
 
 FEATURE = Feature(
-    requires=("executions", "logs", "work"),
+    requires=("executions", "work"),
     routes=(
         Routes("api:router", under=("/api/v1/executions/*/files",)),
         Routes("results_api:router", under=("/api/v1/jobs/*/results",)),
@@ -32,4 +32,5 @@ FEATURE = Feature(
         Service("file-maintenance", "maintenance:Maintenance", on="every node", when=_has_content),
     ),
     setup="wiring:setup",
+    alarms="space_alarm:alarms",
 )

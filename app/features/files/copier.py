@@ -1,14 +1,19 @@
 """Gives every node a copy of all code and files.
 
 Content only ever moves in one way: a node that lacks it fetches it from one that has it. It does so
-when another node asks it to, when the content is read, and in its maintenance.
+when another node asks it to, when the content is read, and in its maintenance. What no node has is
+fetched from cold storage, or else from a backup.
 """
 
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
-from typing import Final
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
+from pathlib import Path
+from typing import Final, TypeAlias
 
 import structlog
 
@@ -20,6 +25,7 @@ from engine.core.errors import ChronosError, CorruptData, InvalidDocument, NotRe
 from engine.core.lazy_imports import httpx
 from engine.files.code_archive import open_archive
 from engine.files.store import CHUNK_BYTES, Area, ContentId, chunks_of
+from engine.files.whereabouts import ContentArchive
 from engine.model.jobs.code import Code
 from engine.model.templates.template import SHARED
 
@@ -30,57 +36,95 @@ SILENCE_S: Final = 5.0
 CODE_COPY_S: Final = 45.0
 _REMEDIES: Final = {
     Area.CODE: "apply the job again",
-    Area.FILES: "repeat the run that wrote it, with chronosctl job run JOB --date DAY",
+    Area.FILES: "chronosctl repair JOB makes it again",
 }
+_Download: TypeAlias = Callable[[ContentId, Path], Awaitable[bool]]
+"""Writes content to a file, or returns False if its source lacks that content."""
 
 
 class ContentGone(ChronosError):
-    """No node has some content any more."""
+    """No node, cold storage or backup has some content any more."""
 
 
 class ContentCopier:
-    """Fetches content from other nodes. It works in any event loop."""
+    """Fetches content from other nodes, cold storage or a backup. It works in any event loop.
+
+    Attributes:
+        gone: the content that could not be found anywhere when it was last looked for.
+    """
 
     def __init__(self, node: NodeContext):
         self._node = node
         self._store = node.dispatch.contents
+        self.gone: set[ContentId] = set()
 
     async def fetch(self, content: ContentId, size: int | None = None, source: str = "") -> None:
         """Make sure that this node has some content.
 
         Raises:
-            ContentGone: all nodes lack it.
-            NotReady: the nodes that may have it do not respond, or this node has no space.
+            ContentGone: all nodes, cold storage and the backups lack it.
+            NotReady: one of those does not respond, or this node has no space.
         """
         if self._store.has(content, size):
             return
-        failures = []
-        members = sorted(self._node.peers.members(), key=lambda each: each[0].node != source)
-        for member, url in members:
-            try:
-                if await self._download(url, content):
-                    return
-            except (httpx.HTTPError, CorruptData, OSError) as error:
-                failures.append(f"{member.node}: {str(error) or type(error).__name__}")
-        if failures:
-            raise NotReady(f"it could not be fetched from another node ({'; '.join(failures)})")
-        raise ContentGone(f"no node has it any more; {_REMEDIES[content.area]}")
+        # The nodes come first: one that deletes its copy meanwhile has put it into cold storage.
+        sources = self._peers(source) | {
+            archive.title: archive.download for archive in self.archives(content.area)
+        }
+        if not await self._fetch_from(sources, content):
+            self.gone.add(content)
+            remedy = f"; {_REMEDIES[content.area]}" if content.area in _REMEDIES else ""
+            raise ContentGone(f"no node, cold storage or backup has it any more{remedy}")
 
-    async def _download(self, url: str, content: ContentId) -> bool:
+    async def fetch_from_peers(self, content: ContentId) -> bool:
+        """Fetch content if another node has it, and return whether one had. See `fetch`."""
+        return await self._fetch_from(self._peers(), content)
+
+    def archives(self, area: Area) -> list[ContentArchive]:
+        """Return the cold storage and the backups from which an area's content can be fetched."""
+        if area is Area.CODE:  # it is part of a backup's chains, which only a restore reads
+            return []
+        return [archive for find in self._node.hooks.content_archives for archive in find()]
+
+    def _peers(self, preferred: str = "") -> dict[str, _Download]:
+        members = sorted(self._node.peers.members(), key=lambda each: each[0].node != preferred)
+        return {f"the node {member.node}": partial(self._download, url) for member, url in members}
+
+    async def _fetch_from(self, sources: Mapping[str, _Download], content: ContentId) -> bool:
+        """Store content from the first source that has it. Return False if all of them lack it."""
+        failures = []
+        for title, download in sources.items():
+            try:
+                if await self._receive(download, content):
+                    self.gone.discard(content)
+                    return True
+            except (httpx.HTTPError, ChronosError, OSError) as error:
+                if isinstance(error, OSError) and error.errno == errno.ENOSPC:
+                    raise NotReady(f"the disk of {self._node.id} has no room for it") from error
+                failures.append(f"{title} ({str(error) or type(error).__name__})")
+        if failures:
+            raise NotReady(f"it could not be fetched from {' or '.join(failures)}")
+        return False
+
+    async def _receive(self, download: _Download, content: ContentId) -> bool:
+        incoming = self._store.incoming(content.area, os.urandom(16).hex())
+        try:
+            if is_found := await download(content, incoming):
+                await asyncio.to_thread(self._store.adopt, incoming, content)
+        finally:
+            incoming.unlink(missing_ok=True)
+        return is_found
+
+    async def _download(self, url: str, content: ContentId, target: Path) -> bool:
         path, tokens = "/".join((PATH, *content)), self._node.peer_tokens
         async with stream_from_peer(url, tokens, path, timeout_s=SILENCE_S) as response:
             if response.status_code == httpx.codes.NOT_FOUND:
                 return False
             response.raise_for_status()
-            incoming = self._store.incoming(content.area, os.urandom(16).hex())
-            try:
-                with incoming.open("xb") as file:
-                    async for chunk in response.aiter_bytes(CHUNK_BYTES):
-                        self._store.check_space()
-                        await asyncio.to_thread(file.write, chunk)
-                await asyncio.to_thread(self._store.adopt, incoming, content)
-            finally:
-                incoming.unlink(missing_ok=True)
+            with target.open("xb") as file:
+                async for chunk in response.aiter_bytes(CHUNK_BYTES):
+                    await asyncio.to_thread(self._store.require_room)
+                    await asyncio.to_thread(file.write, chunk)
         return True
 
     async def store_code(self, code: Code, namespace: str, source_namespace: str) -> None:

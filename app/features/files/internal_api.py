@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import msgspec
+from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 
@@ -24,6 +26,15 @@ async def read_content(request: Request, area: Area, namespace: str, digest: str
     if content.is_valid and node_of(request).dispatch.contents.has(content):
         return download(request, content)
     return Response(status_code=404)
+
+
+@router.post("/content/stored")
+async def list_stored_content(request: Request) -> Response:
+    """Return those of some contents that this node has."""
+    wanted = await read_message(request, CopyRequest, "body", "send a source and contents")
+    store = node_of(request).dispatch.contents
+    stored = (each for each in wanted.contents if each.is_valid and store.has(each))
+    return Response(msgspec.json.encode(await run_in_threadpool(list, stored)))
 
 
 @router.post("/content")

@@ -1,42 +1,38 @@
-"""Deletes the code and files that nothing refers to, and fetches those that this node lacks."""
+"""Deletes the content that nothing refers to, fetches what this node lacks, and finds losses."""
 
 from __future__ import annotations
 
 import asyncio
 import time
 from collections.abc import Iterable
-from contextlib import suppress
 from typing import Final
 
 import structlog
 
 from app.features.files.copier import ContentCopier, ContentGone
+from app.features.files.lost_results import LostResults
 from app.features.files.references import (
-    code_of_runs,
     code_of_versions,
-    current_code,
+    content_in_use,
+    files_after,
     require_history,
     runs_with,
 )
+from app.features.files.space_alarm import SpaceAlarm, room_for_results
 from app.node.context import NodeContext
 from engine.core.clock import HOUR_US, MINUTE_US
 from engine.core.errors import ChronosError
 from engine.core.waiting import wait_for_next_poll
-from engine.files.store import Area, ContentId
-from engine.history.readable import fetch_all
+from engine.files.store import ContentId
+from engine.logs.space import RESERVE_MAX, RESERVE_SHARE, Disk
+from engine.model.resource import DEPOT
 
 log = structlog.get_logger(__name__)
 
 POLL_S: Final = 2.0
 UNCLAIMED_US: Final = HOUR_US
 """How long content waits for the job or the result that refers to it."""
-PAGE_ROWS: Final = 10_000
 _COMPARED: Final = "files compared up to entry"
-_FILES_AFTER: Final = """
-SELECT raft_index, raft_pos, namespace, digest, size_bytes FROM run_files
-WHERE digest IS NOT NULL AND raft_index > $after AND (raft_index, raft_pos) < ($index, $position)
-ORDER BY raft_index DESC, raft_pos DESC LIMIT $rows
-"""
 
 
 class Maintenance:
@@ -70,55 +66,59 @@ class Maintenance:
         await asyncio.to_thread(require_history, node)
         if self._store.is_in_use:
             await asyncio.to_thread(self._delete_unreferenced)
+            await asyncio.to_thread(node.get(SpaceAlarm).measure_growth)
         if node.peers.members():
-            await self._fetch_code(await asyncio.to_thread(current_code, node.view))
-            await self._fetch_code(await asyncio.to_thread(code_of_runs, node.history))
+            await self._fetch_all(await asyncio.to_thread(content_in_use, node.view, node.history))
             await self._fetch_files(applied_index)
+        files = await asyncio.to_thread(files_after, node.history, 0)
+        if lost := await asyncio.to_thread(node.get(LostResults).among, files):
+            log.warning("some files of runs no longer exist anywhere", count=len(lost))
 
     def _delete_unreferenced(self) -> None:
         node = self._node
         self._store.delete_incomplete(time.time_ns() // 1000 - UNCLAIMED_US)
         before_us = node.dispatch.logs.clock.now_us() - UNCLAIMED_US
-        code = code_of_versions(node.history) | current_code(node.view)
+        in_use = code_of_versions(node.history) | content_in_use(node.view, node.history)
         for page in self._store.pages():
-            old = [entry for entry in page if entry.used_us < before_us and entry.id not in code]
+            old = [entry for entry in page if entry.used_us < before_us and entry.id not in in_use]
             runs = runs_with(node.history, [entry.id for entry in old]) if old else {}
             self._store.delete(entry for entry in old if entry.id not in runs)
 
-    async def _fetch_code(self, contents: Iterable[ContentId]) -> None:
+    async def _fetch_all(self, contents: Iterable[ContentId]) -> None:
         for content in contents:
             try:
                 await self._copier.fetch(content)
             except ContentGone:
-                log.warning(
-                    "no node has some code", namespace=content.namespace, code=content.digest
-                )
+                log.warning("no node has some content", **content._asdict())
 
     async def _fetch_files(self, upto: int) -> None:
         """Fetch the files that were recorded since the last round, newest first, while they fit."""
-        node, logs = self._node, self._node.dispatch.logs
-        after = await asyncio.to_thread(logs.archive.note, _COMPARED)
-        used = await asyncio.to_thread(logs.used)
-        spare_bytes = logs.disk().spare_bytes(used, logs.disk_bytes_max)
-        values = {"after": after, "index": upto + 1, "position": 0, "rows": PAGE_ROWS}
-        is_complete = spare_bytes > 0
-        while spare_bytes > 0 and (
-            rows := await asyncio.to_thread(fetch_all, node.history, _FILES_AFTER, values)
-        ):
-            for _, _, namespace, digest, size in rows:
-                content = ContentId(Area.FILES, namespace, digest)
-                if self._store.has(content, size):
-                    continue
-                if size >= spare_bytes:
-                    is_complete = False
-                    continue
-                with suppress(ContentGone):
-                    await self._copier.fetch(content, size)
-                    spare_bytes -= size
-            values |= {"index": rows[-1][0], "position": rows[-1][1]}
-        await asyncio.to_thread(logs.archive.set_note, _COMPARED, upto)
+        node, notes = self._node, self._node.dispatch.logs.archive
+        after = await asyncio.to_thread(notes.note, _COMPARED)
+        has_cold_storage = bool(node.view.resources(DEPOT))
+        spare_bytes = await asyncio.to_thread(self._spare_bytes, has_cold_storage=has_cold_storage)
+        is_complete = True
+        for content, size in (await asyncio.to_thread(self._lacking_files, after)).items():
+            if size >= spare_bytes:
+                is_complete = False
+            elif await self._copier.fetch_from_peers(content):
+                spare_bytes -= size
+        # Without cold storage, every node needs every result, so the next round tries again.
+        if is_complete or has_cold_storage:
+            await asyncio.to_thread(notes.set_note, _COMPARED, upto)
         # The node is new, and its operator waits for one of these lines.
         if not after and is_complete:
             log.info("files fetched from another node")
         elif not after:
             log.warning("some files not fetched from another node, for lack of space")
+
+    def _lacking_files(self, after: int) -> dict[ContentId, int]:
+        sizes = files_after(self._node.history, after)
+        return {file: size for file, size in sizes.items() if not self._store.has(file, size)}
+
+    def _spare_bytes(self, *, has_cold_storage: bool) -> int:
+        """Return how much can be fetched without filling the disk or being moved away again."""
+        disk = Disk.of(self._node.data_dir)
+        if has_cold_storage:
+            return disk.spare_bytes(self._store.used())
+        return room_for_results(self._node, disk) - disk.share(RESERVE_SHARE, RESERVE_MAX).size

@@ -3,23 +3,18 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from app.node.context import NodeContext
-from engine.core.clock import FOREVER_US
 from engine.core.errors import NotReady
-from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.ids import ExecutionId, Instant
 from engine.files.store import Area, ContentId
-from engine.history.queries.results import results_of
-from engine.history.queries.run_files import files_of
-from engine.history.queries.work import read_work
 from engine.history.readable import Readable, fetch_all
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
 HISTORY_WAIT_S: Final = 30.0
-RECENT_WORK: Final = 100
 _CODE_OF_VERSIONS: Final = """
 SELECT DISTINCT job_id, version, namespace, config ->> '$.code.digest' AS digest
 FROM job_versions WHERE contains(config, '"digest"') AND digest IS NOT NULL
@@ -32,11 +27,16 @@ _RUNS_WITH_FILES: Final = """
 SELECT DISTINCT namespace, digest, execution_id FROM run_files
 WHERE digest IN (SELECT unnest(string_split($digests, ',')))
 """
-_FILES_SINCE: Final = """
-SELECT DISTINCT namespace, digest FROM run_files
-JOIN (SELECT unnest($jobs::VARCHAR[]) AS job, unnest($times::BIGINT[]) AS since_us)
-    ON job = split_part(job_id, '.', 1)
-WHERE digest IS NOT NULL AND epoch_us(recorded_at) >= since_us
+_FILES_AFTER: Final = """
+SELECT namespace, digest, any_value(size_bytes) FROM run_files
+WHERE digest IS NOT NULL AND raft_index > $after
+GROUP BY ALL ORDER BY max(raft_index) DESC
+"""
+_LATEST_TIMES: Final = """
+SELECT f.namespace, digest, epoch_us(max(coalesce(scheduled_time, f.recorded_at)))
+FROM run_files AS f LEFT JOIN executions ON id = execution_id
+WHERE digest IN (SELECT unnest(string_split($digests, ',')))
+GROUP BY ALL
 """
 
 
@@ -76,6 +76,11 @@ def code_of_runs(history: Readable) -> set[ContentId]:
     return {ContentId(Area.CODE, *row) for row in fetch_all(history, _CODE_OF_RUNS, {})}
 
 
+def content_in_use(view: View, history: Readable) -> set[ContentId]:
+    """Return the content besides results that every node and every backup must have."""
+    return current_code(view) | code_of_runs(history)
+
+
 def code_of_versions(history: Readable) -> set[ContentId]:
     """Return the code of every version that any job has had."""
     return {ContentId(Area.CODE, *row[2:]) for row in fetch_all(history, _CODE_OF_VERSIONS, {})}
@@ -92,18 +97,14 @@ def runs_with(
     return dict(runs)
 
 
-def files_of_latest_result(history: Readable, job: Job) -> set[ContentId]:
-    """Return the files of the latest of a job's recent periods that has a result."""
-    everything = {job.id: (0, FOREVER_US)}
-    works = read_work(history, everything, whole=everything, with_steps=True, most=RECENT_WORK)
-    results = results_of(history, job, works)
-    runs = [results[work.key].run for work in works if work.key in results]
-    files = files_of(history, {"": runs[-1]}) if runs else []
-    return {ContentId(Area.FILES, each.namespace, each.file.digest) for each in files}
+def files_after(history: Readable, log_index: int) -> dict[ContentId, int]:
+    """Return the size of each file that was recorded after a log entry, newest first."""
+    rows = fetch_all(history, _FILES_AFTER, {"after": log_index})
+    return {ContentId(Area.FILES, namespace, digest): size for namespace, digest, size in rows}
 
 
-def files_since(history: Readable, since: Mapping[JobId, Instant]) -> set[ContentId]:
-    """Return the files that each of some jobs and its inline steps have stored since a time."""
-    values = {"jobs": [*since], "times": [*since.values()]}
-    rows = fetch_all(history, _FILES_SINCE, values) if since else []
-    return {ContentId(Area.FILES, *row) for row in rows}
+def latest_fire_times(history: Readable, files: Collection[ContentId]) -> dict[ContentId, Instant]:
+    """Return the latest fire time of the runs that have left each file. Others are absent."""
+    digests = ",".join(file.digest for file in files)
+    rows = fetch_all(history, _LATEST_TIMES, {"digests": digests}) if files else []
+    return {ContentId(Area.FILES, namespace, digest): at_us for namespace, digest, at_us in rows}

@@ -14,9 +14,9 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter, check
 from app.features.executions.queries import catch_up
-from app.features.files.results import current_results
 from app.features.files.schemas import JobResult, JobResults
 from engine.core.clock import rfc3339
+from engine.history.queries.current_results import current_results
 from engine.history.queries.run_files import runs_with_files
 
 router = ApiRouter(

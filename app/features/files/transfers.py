@@ -69,11 +69,10 @@ async def fetch_content(
     """Return the path of some content once this node has it, or refuse with the reason."""
     try:
         await node.get(ContentCopier).fetch(content, size)
-    except ContentGone:
-        reason = f"{subject} was deleted to free disk space or by a redaction, or is not in backups"
-        raise Refusal("NOT_FOUND", reason) from None
+    except ContentGone as error:
+        raise Refusal("NOT_FOUND", f"{subject} was lost or redacted: {error}") from None
     except NotReady as error:
-        raise NotReady(f"{subject} is not available: {error}") from error
+        raise Refusal("UNAVAILABLE", f"{subject} is not available now: {error}") from error
     return node.dispatch.contents.path(content)
 
 

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from app.node.context import NodeContext
+    from engine.core.ids import Instant
     from engine.dispatch.protocols.command import ClusterFiles
-    from engine.logs.eviction import FindProtected
+    from engine.files.store import ContentId
+    from engine.files.whereabouts import LostFiles
+    from engine.history.retention.policy import LegalHoldScope, Retention
     from engine.model.jobs.code import Code
 
 
@@ -22,14 +27,36 @@ def setup(node: NodeContext) -> None:
 
         return node.get(NodeFiles)
 
-    def make_room(find_protected: FindProtected) -> None:
-        logs, contents = node.dispatch.logs, node.dispatch.contents
-        if contents.is_in_use:
-            from app.features.files.eviction import deletable_content
-            from app.node.disk_space import delete_oldest_content
+    def fetch_content(content: ContentId) -> None:
+        from app.features.files.copier import ContentCopier, ContentGone
 
-            delete_oldest_content(logs, contents, deletable_content(node), find_protected)
+        if not node.dispatch.contents.has(content):
+            with suppress(ContentGone):
+                asyncio.run(node.get(ContentCopier).fetch(content))
+
+    def lost_files() -> LostFiles:
+        from app.features.files.lost_results import LostResults
+
+        return node.get(LostResults)
+
+    def kept_results(retention: Retention, now_us: Instant) -> LegalHoldScope:
+        from engine.history.retention.kept_results import kept_results
+
+        return kept_results(node.history, node.view.job, retention, now_us)
+
+    def delete_unused_code() -> None:
+        from app.features.files import eviction
+
+        eviction.delete_unused_code(node)
+
+    def make_room() -> None:
+        for free_space in node.hooks.make_room:
+            free_space()
 
     node.hooks.store_code = store_code
     node.hooks.cluster_files = cluster_files
-    node.hooks.make_room = make_room
+    node.history.kept_results = kept_results
+    node.hooks.fetch_content = fetch_content
+    node.hooks.lost_files = lost_files
+    node.hooks.make_room.append(delete_unused_code)
+    node.dispatch.contents.make_room = make_room

@@ -45,7 +45,7 @@ class LogSpace:
         self._has_met_holds = False
         self._lock = threading.Lock()
         self.has_started = asyncio.Event()
-        node.dispatch.contents.make_room = self.make_room
+        node.hooks.make_room.insert(0, self.make_room)
 
     async def run(self) -> None:
         store, clock, archive_us = self._store, self._node.clock, 0
@@ -71,7 +71,6 @@ class LogSpace:
             archive_logs(store, self._node.view)
             self._has_met_holds = False
             try:
-                self._node.hooks.make_room(self._find_protected)
                 eviction = delete_oldest(store, store.shortage(), self._find_protected)
             except NotReady as error:
                 log.warning("no logs deleted for lack of space", reason=str(error))

@@ -54,6 +54,7 @@ from engine.core.ids import qualified_ref
 from engine.history.export.exporter import export_progress
 from engine.history.readable import fetch_one
 from engine.history.retention.window import window_notice
+from engine.history.sandbox.file_calls import file_calls
 from engine.model.kinds.query import is_level_6_chart
 from engine.model.kinds.report import PinnedFile, ReportPart
 from engine.model.parameter import names_in
@@ -246,7 +247,9 @@ class ReportGenerator:
         sentences = sorted(self._sentences, key=lambda pair: not pair[0].leading)
         summary = " ".join(text for _, text in sentences if text) or _count_rows(tables)
         notice = window_notice(self._services.history, self._parameters.previous_us)
-        parts = self.warning, notice, *sorted(self._missing_dates), summary
+        missing = len(self.files.missing)
+        left_out = f"The files of {counted(missing, 'section')} are missing." if missing else ""
+        parts = self.warning, left_out, notice, *sorted(self._missing_dates), summary
         return Report(
             kind=name,
             title=definition.title,
@@ -275,6 +278,8 @@ class ReportGenerator:
             if not part.is_tile:
                 raise
             title, text = self.queries[index]["section"], f"This tile could not be drawn: {error}"
+            if isinstance(source, Query) and file_calls(source.spec.sql, {}):
+                self.files.missing.append(f"The tile {title} could not be drawn: {error}")
             columns = (Column("error", "Error", "text"),)
             table = Table(name=table_name, title=title, columns=columns, rows=((text,),))
             return Section(

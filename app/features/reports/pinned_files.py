@@ -8,8 +8,8 @@ from msgspec import structs
 
 from analytics.reports.document import Column, Section, ShownFile, Table
 from analytics.reports.query import QueryResult, in_zone, result_table
-from app.features.files.results import Result, current_results, files_named
-from app.features.files.tables import preview_table
+from app.features.files.results import files_named
+from app.features.files.tables import hidden_among, preview_table
 from app.features.notifications.attachments import FileUnavailable, read_run_file
 from app.features.notifications.excerpts import printable
 from app.node.services import Services
@@ -18,6 +18,7 @@ from engine.core import limits
 from engine.core.english import counted, file_size
 from engine.core.errors import InvalidDocument
 from engine.files.media import bitmap_type, is_text
+from engine.history.queries.current_results import Result, current_results
 from engine.history.queries.run_files import RunFile
 from engine.model.kinds.report import PinnedFile
 from engine.model.runs.tables import table_format
@@ -38,6 +39,10 @@ class _NoFile(Exception):
     """There is no result to take a file from. The message is a sentence for the reader."""
 
 
+class _Unsuitable(Exception):
+    """A file exists, but a report cannot hold it. The message continues "because"."""
+
+
 class PinnedFiles:
     """Shows files in one report. Its methods block.
 
@@ -48,6 +53,7 @@ class PinnedFiles:
 
     Attributes:
         not_shown: the files that exist but are not in the report, which an email can attach.
+        missing: why each file that the report should have could not be read, as a sentence.
     """
 
     def __init__(self, services: Services, form: str, zone: str):
@@ -56,6 +62,7 @@ class PinnedFiles:
         self._zone = zone
         self._image_bytes = 0
         self.not_shown: list[RunFile] = []
+        self.missing: list[str] = []
 
     def section(self, pin: PinnedFile, title: str, table_name: str) -> Section:
         """Return the section for a file. If that cannot be shown, the section says why."""
@@ -63,11 +70,13 @@ class PinnedFiles:
         try:
             result = self._latest_result(pin.job)
         except _NoFile as reason:
+            self.missing.append(str(reason))
             return Section(title=title, prose=(str(reason),), file=file)
         file = structs.replace(file, date=str(result.date), execution_id=result.execution_id)
         matches = files_named(self._services.history, [result], pin.name)
         if not matches:
             text = f"The latest result of {pin.job}, for {result.date}, has no file {pin.name}."
+            self.missing.append(text)
             return Section(title=title, prose=(text,), file=file)
         found = matches[0][1]
         file = structs.replace(file, name=found.path)
@@ -80,8 +89,11 @@ class PinnedFiles:
                 content = self._table(found, file, pin.rows, table_name)
             else:
                 content = self._image_or_text(found, file)
-        except FileUnavailable as reason:
+        except (FileUnavailable, _Unsuitable) as reason:
             self.not_shown.append(found)
+            if isinstance(reason, FileUnavailable):
+                subject = f"{found.path} of {pin.job}, for {result.date},"
+                self.missing.append(f"{subject} cannot be read, because {reason}.")
             prose.append(f"It cannot be shown, because {reason}.")
             return Section(title=title, prose=tuple(prose), file=file)
         return structs.replace(content, title=title, prose=(*prose, *content.prose))
@@ -92,10 +104,16 @@ class PinnedFiles:
             raise _NoFile(f"There is no job {ref} that this report may read.")
         if job.namespace not in services.team:
             raise _NoFile(f"This report may not read the runs of {ref}.")
-        results = current_results(services.history, job)
-        if latest := next((result for result in results if result.succeeded), None):
-            return latest
-        raise _NoFile(f"{ref} has no successful run yet.")
+        # The caller's own history would pass an older result off as the latest.
+        results = current_results(services.context.history, job)
+        if (latest := next((result for result in results if result.succeeded), None)) is None:
+            raise _NoFile(f"{ref} has no successful run yet.")
+        if hidden_among(services, [latest]):
+            raise _NoFile(
+                f"The result of {ref} for {latest.date} was written before the job moved from a "
+                "namespace that this report may not read."
+            )
+        return latest
 
     def _table(self, found: RunFile, file: ShownFile, rows: int, name: str) -> Section:
         try:
@@ -118,7 +136,7 @@ class PinnedFiles:
         if media_type := SVG if is_svg else bitmap_type(start):
             return Section(title="", file=self._image(found, file, media_type))
         if not is_text(start) or name.endswith(_DOCUMENT_SUFFIXES):
-            raise FileUnavailable("a report shows only images, tables, Markdown and text")
+            raise _Unsuitable("a report shows only images, tables, Markdown and text")
         is_whole = found.file.size_bytes <= limit.maximum
         return Section(
             title="",
@@ -132,7 +150,7 @@ class PinnedFiles:
     def _image(self, found: RunFile, file: ShownFile, media_type: str) -> ShownFile:
         size = found.file.size_bytes
         if self._image_bytes + size > limits.REPORT_IMAGES.maximum:
-            raise FileUnavailable(f"it {limits.REPORT_IMAGES.reason}")
+            raise _Unsuitable(f"it {limits.REPORT_IMAGES.reason}")
         image = read_run_file(self._services.context, found, size)
         self._image_bytes += size
         if media_type == SVG and self._form in ("pdf", "xlsx"):

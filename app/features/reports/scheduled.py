@@ -135,6 +135,9 @@ def run_report_job(
         if is_shareable or all(problem.field != "sql" for problem in error.problems):
             raise
         raise ChronosError(f"a query failed; generate {order.kind} on demand to see why") from None
+    if missing := generator.files.missing:
+        why = " ".join(missing) if is_shareable else f"Generate {order.kind} on demand to see why."
+        raise ChronosError(f"the report would have to leave out a file. {why}")
     is_sent = bool(channel) and (generator.has_rows or not order.only_if_rows)
     warning = generator.warning
     if warning and channel and not is_sent:  # the failed tile might have had rows

@@ -59,8 +59,7 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Rep
 async def rotate_encryption_key(request: Request, key: Key) -> Reply[EncryptionKeyRotation]:
     """Encrypt all secrets and passwords with a new key, and retire the old one.
 
-    Login sessions, acknowledgement links and callback tokens become invalid. Afterwards, replace
-    your copy of `secrets.key`.
+    Login sessions, acknowledgement links and callback tokens become invalid.
     """
     return answer(await rotate_key(node_of(request), actor_of(request), key))
 

@@ -147,6 +147,5 @@ def rotate_key(
     lines = [
         f"key {result['key']} is active; values re-encrypted: {result['reencrypted']}",
         *(f"{label} cannot be decrypted: set it again" for label in result["unreadable"]),
-        "copy secrets.key from this node again: your old copy cannot decrypt new backups",
     ]
     show(result, output, lines)

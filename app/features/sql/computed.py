@@ -15,7 +15,7 @@ from engine.core.clock import HOUR_US, rfc3339
 from engine.core.errors import NotReady
 from engine.core.ids import Instant
 from engine.history.sandbox.interface import QueryContext
-from engine.history.sandbox.protocol import FileSeries
+from engine.history.sandbox.protocol import FileSeries, TableFile
 from engine.history.storage.views import COSTS, FORECASTS
 from engine.model.jobs.job import Document
 from engine.timing.zones import find_zone
@@ -54,7 +54,12 @@ def query_context(
 
         return find_series(services, job, name)
 
-    return QueryContext(compute=compute, find_files=find_files)
+    def fetch_file(series: FileSeries, file: TableFile) -> str:
+        from app.features.files.table_fetching import fetch_table
+
+        return fetch_table(services.context, series, file)
+
+    return QueryContext(compute=compute, find_files=find_files, fetch_file=fetch_file)
 
 
 def _job(job_id: str = "", namespace: str = "", name: str = "") -> Document:

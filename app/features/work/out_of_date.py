@@ -1,13 +1,14 @@
 """Finds successful work that is out of date. The functions block while they read the history.
 
-Work is out of date if a user has marked it as wrong, if a result that it needs was replaced after
-its run took it, or if it needs work that is out of date. The search starts from the repeats
-and manual runs that can replace a result, and usually ends there.
+Work is out of date if a user has marked it as wrong, if a file of its result is lost, if a result
+that it needs was replaced after its run took it, or if it needs work that is out of date. The
+search starts from the lost files, and from the repeats and manual runs that can replace a result,
+and usually ends there.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from msgspec import structs
@@ -15,11 +16,13 @@ from starlette.requests import Request
 
 from app.api.deps import actor_of, node_services
 from app.features.work.candidates import Candidate, all_candidates, is_latest
+from app.features.work.lost_results import results_with_lost_files
 from app.features.work.past_work import PastWork
 from app.features.work.selection import chains_of, with_downstream
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
+from engine.files.store import ContentId
 from engine.guard.caller import access_of
 from engine.guard.need import needs_on_job
 from engine.history.queries.results import CurrentResult
@@ -68,7 +71,8 @@ class Findings(NamedTuple):
 def visible_out_of_date(request: Request, periods: Mapping[JobId, Span]) -> Findings:
     """Return the out-of-date work of those jobs whose runs a request's caller may read."""
     node, access = node_services(request), access_of(actor_of(request))
-    found, unchecked = find_out_of_date(node.view, node.history, periods, node.clock.now_us())
+    lost = node.context.hooks.lost_files().known()
+    found, unchecked = find_out_of_date(node.view, node.history, periods, node.clock.now_us(), lost)
     jobs = [*filter(None, map(node.view.job, {each.work.job_id for each in found.values()}))]
     readable = {
         job.id
@@ -82,13 +86,21 @@ def visible_out_of_date(request: Request, periods: Mapping[JobId, Span]) -> Find
 
 
 def find_out_of_date(
-    view: View, history: Readable, periods: Mapping[JobId, Span], now_us: Instant
+    view: View,
+    history: Readable,
+    periods: Mapping[JobId, Span],
+    now_us: Instant,
+    lost_files: Collection[ContentId] = (),
 ) -> Findings:
     """Return the out-of-date work in each job's period. `view` must not be scoped."""
     if not periods:
         return Findings({}, [])
     jobs = _with_upstream(view, [*filter(None, map(view.job, periods))])
     replaced = _replaced_times(view, history, jobs, min(start for start, _ in periods.values()))
+    lost = results_with_lost_files(view, history, jobs, lost_files)
+    for key, times in lost.items():
+        start_us, end_us = replaced.get(key, (FOREVER_US, 0))
+        replaced[key] = min(start_us, *times), max(end_us, max(times) + 1)
     affected = with_downstream(view, [jobs[key] for key in replaced], lambda job: job.id in jobs)
     found: dict[str, OutOfDate] = {}
     unchecked: list[Job] = []
@@ -102,6 +114,7 @@ def find_out_of_date(
                 view.open_executions(),
                 now_us=now_us,
                 is_complete=False,
+                with_successes=lost,
             )
         except InvalidDocument:  # the chain has too much work
             unchecked += [job for job in chain if job.id in periods]
@@ -113,7 +126,7 @@ def find_out_of_date(
         ]
         involved = _with_upstream(view, [*chain]).values()
         results = {key: result for job in involved for key, result in past.results(job).items()}
-        found |= _judge(history, candidates, results)
+        found |= _judge(history, candidates, results, lost)
     in_periods = {key: each for key, each in found.items() if _is_in(each.work, periods)}
     return Findings(in_periods, unchecked)
 
@@ -155,7 +168,10 @@ def _replaced_times(
 
 
 def _judge(
-    history: Readable, candidates: Sequence[Candidate], results: Mapping[str, CurrentResult]
+    history: Readable,
+    candidates: Sequence[Candidate],
+    results: Mapping[str, CurrentResult],
+    lost: Mapping[JobId, Collection[Instant]],
 ) -> dict[str, OutOfDate]:
     """Return the out-of-date work among candidates that come after the work that they need."""
     successes = [each for each in candidates if each.work.outcome is Outcome.SUCCEEDED]
@@ -163,7 +179,10 @@ def _judge(
     times = _input_times(history, [each for each in judged if any(_changes(each, results))])
     found: dict[str, OutOfDate] = {}
     for listed, candidate in zip(successes, judged, strict=True):
-        if reason := _reason(candidate, results, times, found):
+        reason = _reason(candidate, results, times, found)
+        if not reason and listed.work.fire_us in lost.get(listed.job.id, ()):
+            reason = "a file of its result is lost"
+        if reason:
             found[listed.work.key] = OutOfDate(listed.work, reason)
     return found
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any
 
@@ -39,6 +39,7 @@ class PastWork:
         spans: the requested time ranges. A job without any is downstream of the others.
         open_runs: read before the history, so that no run is in neither.
         is_complete: whether successful and unscheduled fire times may be selected.
+        with_successes: further jobs whose plain successes are needed.
     """
 
     def __init__(
@@ -51,6 +52,7 @@ class PastWork:
         *,
         now_us: Instant,
         is_complete: bool,
+        with_successes: Collection[JobId] = (),
     ):
         self._view, self._history, self._now_us = view, history, now_us
         self._remaining = limits.REPAIR_HISTORY.maximum
@@ -65,7 +67,11 @@ class PastWork:
         # The runs of a job that only workflows start can be what its dependents need.
         with_steps = any(not self._jobs[job_id].spec.has_schedule for job_id in whole)
         recorded = read_work(
-            history, self._periods, whole=whole, with_steps=with_steps, most=self._remaining + 1
+            history,
+            self._periods,
+            whole={*whole, *with_successes},
+            with_steps=with_steps,
+            most=self._remaining + 1,
         )
         self._count(len(recorded))
         for work in (*recorded, *map(open_work, open_runs)):

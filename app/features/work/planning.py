@@ -12,6 +12,7 @@ from msgspec import json, structs
 
 from app.api.problems import invalid
 from app.features.work.candidates import Candidate, Selection, find_candidates, is_latest
+from app.features.work.lost_results import files_in_spans, results_with_lost_files
 from app.features.work.manual_runs import done_by_hand, redundant_starts
 from app.features.work.ordering import in_order
 from app.features.work.out_of_date import OutOfDate, find_out_of_date
@@ -24,6 +25,7 @@ from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
+from engine.files.whereabouts import NOTHING_LOST, LostFiles
 from engine.guard.caller import access_of
 from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
@@ -94,8 +96,10 @@ class RepairPlanner:
         request: RepairRequest,
         actor: str,
         now_us: Instant,
+        lost_files: LostFiles = NOTHING_LOST,
     ):
         self._view, self._history, self._queries = view, history, queries
+        self._lost_files = lost_files
         self._request, self._actor = request, str(actor)
         self._readable = access_of(actor).namespaces_with("execution:read")
         self._repairs = {
@@ -122,6 +126,9 @@ class RepairPlanner:
             raise Refused(
                 "CONFLICT", "this node's history is behind; try again, or use another node"
             )
+        lost = self._lost_files.among(files_in_spans(self._history, jobs, selection.spans))
+        lost |= self._lost_files.known()
+        job_ids = {job.id for job in jobs}
         past = PastWork(
             self._view,
             self._history,
@@ -130,10 +137,11 @@ class RepairPlanner:
             self._open_runs,
             now_us=self._now_us,
             is_complete=request.which != "outstanding" or request.mark_wrong,
+            with_successes=results_with_lost_files(self._view, self._history, job_ids, lost),
         )
         self._selected_jobs = selection.spans.keys() if request.selection else ()
         plan.out_of_date, unchecked = find_out_of_date(
-            self._view, self._history, past.periods, self._now_us
+            self._view, self._history, past.periods, self._now_us, lost
         )
         plan.unchecked = [job for job in unchecked if job.id in selection.spans]
         selection = selection._replace(out_of_date=plan.out_of_date.keys())
@@ -304,8 +312,10 @@ class RepairPlanner:
         """Return the context of the new run: that of the earlier one, or a new one for its time."""
         job, work, _ = candidate
         earlier = self._contexts.get(work.run)
-        is_repeat = earlier is not None and work.outcome is not Outcome.SUCCEEDED
-        # Repeating a loss keeps the run's inputs. Redoing a success counts as a backfill.
+        # Redoing a fire time that has succeeded counts as a backfill. Any other repeat keeps the
+        # run's inputs, also that of a run by hand whose files are lost.
+        is_backfill = work.outcome is Outcome.SUCCEEDED and work.cause.has_fire_time
+        is_repeat = earlier is not None and not is_backfill
         is_same_work = earlier and is_repeat and earlier.work == work.key
         if earlier and is_same_work and not self._starts_afresh(candidate):
             context = earlier
@@ -369,7 +379,7 @@ class RepairPlanner:
         if manual := self._manual_run(candidate):
             reason = f"the manual run {manual} had its inputs; if that was enough, mark it as done"
             return LeftOut(work, "needs_force", reason)
-        if work.key in self._redundant:
+        if work.key in self._redundant and work.key not in self._plan.out_of_date:
             return LeftOut(work, "needs_force", "another run has the inputs of this manual start")
         if job.spec.runs_elsewhere:
             return LeftOut(work, "cannot_run", "the job runs elsewhere; mark the work as done")
@@ -450,7 +460,7 @@ class RepairPlanner:
                 else structs.replace(item, action=Action.RUN)
             )
         try:
-            planner = ResumePlanner(self._view, self._history, self._queries)
+            planner = ResumePlanner(self._view, self._history, self._queries, self._lost_files)
             resume = planner.plan(job, run, ResumeOptions(restart_from=self._steps(job)))
         except InvalidDocument as error:
             return LeftOut(work, "cannot_run", str(error))

@@ -209,7 +209,8 @@ def _plan(
         _warn_about_hidden_dependents(services.view, node.view, jobs)
     _check_options(body, jobs)
     selection = Selection(spans, _excluded(services, body, jobs))
-    planner = RepairPlanner(node.view, node.history, node.queries, body, actor, now_us)
+    lost_files = node.context.hooks.lost_files()
+    planner = RepairPlanner(node.view, node.history, node.queries, body, actor, now_us, lost_files)
     plan = planner.plan(jobs, selection)
     if body.needs_work and body.selection and not (plan.items or plan.left_out):
         cell = body.selection[0]

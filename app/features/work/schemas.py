@@ -42,7 +42,7 @@ class Work(WorkIdentity):
     """The run that decided the outcome, or that is open."""
     is_repeated: bool
     is_out_of_date: bool
-    """Whether the work succeeded, but was marked as wrong or built on a replaced result."""
+    """Whether the work succeeded, but is marked wrong, lost a file or used a replaced result."""
     reason: str
     completed_at: str | None
 

@@ -56,7 +56,8 @@ async def run_document(services: Services, job: Job, identity: str) -> WorkflowR
 
 
 def resume_planner(services: Services) -> ResumePlanner:
-    return ResumePlanner(services.view, services.history, services.queries)
+    lost_files = services.context.hooks.lost_files()
+    return ResumePlanner(services.view, services.history, services.queries, lost_files)
 
 
 async def resumes_of(services: Services, job: Job, run: str) -> list[Resume]:

@@ -25,8 +25,10 @@ from app.features.workflows.schemas import Resume, ResumeStep
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId
+from engine.files.whereabouts import NOTHING_LOST, LostFiles
 from engine.history.queries.history import Queries
 from engine.history.queries.later_runs import later_runs, superseded_work
+from engine.history.queries.run_files import files_of, step_runs
 from engine.history.readable import Readable
 from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.job import Job
@@ -92,10 +94,13 @@ class ResumePlan(NamedTuple):
 class ResumePlanner:
     """Plans the resumption of finished workflow runs. It blocks, so call it in a thread."""
 
-    def __init__(self, view: View, history: Readable, queries: Queries):
+    def __init__(
+        self, view: View, history: Readable, queries: Queries, lost_files: LostFiles = NOTHING_LOST
+    ):
         self._view = view
         self._history = history
         self._queries = queries
+        self._lost_files = lost_files
 
     def resumes_of(self, job: Job, run: ExecutionId) -> list[Resume]:
         """Return the `id` and `status` of the runs that resumed or replayed a run, oldest first."""
@@ -197,6 +202,7 @@ class ResumePlanner:
         values = ResumeValues(self._view, job, past, context)
         sub_runs, sub_risks, warnings = self._plan_sub_runs(job, past, values, options)
         changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks])
+        changes.add_missing_files(self._steps_without_files(past))
         relisted = changes.relisted if options.repeats_changed else []
         repeats_of = partial(
             steps_to_repeat,
@@ -225,6 +231,15 @@ class ResumePlanner:
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
         return ResumePlan(checkpoint, preview_steps(graph, checkpoint, reasons), risks, warnings)
+
+    def _steps_without_files(self, past: PastRun) -> set[str]:
+        """Return the successful steps with a file that could not be stored, or has been lost."""
+        steps = step_runs(self._history, past.id, past.row["replay_of"] or "", past.context.work)
+        folders = {step.folder: step.execution_id for step in steps if step.is_success}
+        files = files_of(self._history, folders)
+        lost = self._lost_files.among([found.content for found in files if found.file.digest])
+        missing = (found for found in files if found.file.problem or found.content in lost)
+        return {found.path.partition("/")[0] for found in missing}
 
     def _add_later_runs(self, workflow: Job, past: PastRun) -> tuple[set[str], list[str]]:
         """Add the steps that were repaired separately. Return them, and other repeats as risks."""

@@ -50,6 +50,12 @@ class StepChanges:
             for edge in self._graph.after.get(name, ()):
                 self.reasons.setdefault(edge.node, f"it follows {name}")
 
+    def add_missing_files(self, steps: Collection[str]) -> None:
+        """Have these steps start afresh, because the next ones could not read their files."""
+        for name in self._done:
+            if name in steps:
+                self.reasons.setdefault(name, "one of its files is missing")
+
     def _change(self, name: str) -> str:
         earlier, now, work = self._values.earlier, self._values.now, self._work
         if reason := structure_change(name, earlier.graph, now.graph):

@@ -404,6 +404,23 @@ class AsyncBackups(AsyncKind["types.BackupRequest", "types.BackupRequestPatch", 
         result: types.BackupStates = await self._asks("GET", "/api/v1/backups/-/status")
         return result
 
+    async def create_recovery_key(
+        self, ref: str, *, replace: bool | None = None, idempotency_key: str | None = None
+    ) -> types.NewRecoveryKey:
+        """Create the key with which a restore decrypts the backup's secrets. It is shown only
+        once.
+
+        Args:
+            replace: Replace the key that the backup has.
+        """
+        result: types.NewRecoveryKey = await self._asks(
+            "POST",
+            f"/api/v1/backups/{ref}/-/recovery-key",
+            {"replace": replace},
+            key=idempotency_key,
+        )
+        return result
+
     async def run(self, ref: str, *, idempotency_key: str | None = None) -> types.BackupStatus:
         """Back up the cluster state now, and verify the copy."""
         result: types.BackupStatus = await self._asks(
@@ -3657,8 +3674,7 @@ class AsyncSecrets(AsyncKind["types.SecretRequest", "types.SecretRequestPatch", 
     ) -> types.EncryptionKeyRotation:
         """Encrypt all secrets and passwords with a new key, and retire the old one.
 
-        Login sessions, acknowledgement links and callback tokens become invalid. Afterwards,
-        replace your copy of `secrets.key`.
+        Login sessions, acknowledgement links and callback tokens become invalid.
         """
         result: types.EncryptionKeyRotation = await self._asks(
             "POST", "/api/v1/secrets/-/rotate-key", key=idempotency_key

@@ -400,6 +400,23 @@ class Backups(Kind["types.BackupRequest", "types.BackupRequestPatch", "types.Bac
         result: types.BackupStates = self._asks("GET", "/api/v1/backups/-/status")
         return result
 
+    def create_recovery_key(
+        self, ref: str, *, replace: bool | None = None, idempotency_key: str | None = None
+    ) -> types.NewRecoveryKey:
+        """Create the key with which a restore decrypts the backup's secrets. It is shown only
+        once.
+
+        Args:
+            replace: Replace the key that the backup has.
+        """
+        result: types.NewRecoveryKey = self._asks(
+            "POST",
+            f"/api/v1/backups/{ref}/-/recovery-key",
+            {"replace": replace},
+            key=idempotency_key,
+        )
+        return result
+
     def run(self, ref: str, *, idempotency_key: str | None = None) -> types.BackupStatus:
         """Back up the cluster state now, and verify the copy."""
         result: types.BackupStatus = self._asks(
@@ -3605,8 +3622,7 @@ class Secrets(Kind["types.SecretRequest", "types.SecretRequestPatch", "types.Sec
     ) -> types.EncryptionKeyRotation:
         """Encrypt all secrets and passwords with a new key, and retire the old one.
 
-        Login sessions, acknowledgement links and callback tokens become invalid. Afterwards,
-        replace your copy of `secrets.key`.
+        Login sessions, acknowledgement links and callback tokens become invalid.
         """
         result: types.EncryptionKeyRotation = self._asks(
             "POST", "/api/v1/secrets/-/rotate-key", key=idempotency_key

@@ -737,6 +737,8 @@ class BackupStatus(TypedDict):
     checked_at: str | None
     """When a snapshot was last test-restored and found to match the cluster's state."""
     size_bytes: int
+    has_recovery_key: bool
+    """Whether the backup holds `secrets.key`, encrypted for a recovery key."""
     error: str
     """The error that has stopped the backup from progressing, if any."""
     fault: str
@@ -3019,7 +3021,7 @@ class DependenciesPatch(TypedDict):
 
 
 class Depot(TypedDict):
-    """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
+    """Cold storage that moves old attempts, logs and results to a bucket or directory."""
 
     kind: str
     version: int
@@ -3040,15 +3042,15 @@ class Depot(TypedDict):
     connection: NotRequired[str]
     """The connection to S3-compatible storage, with auth: aws."""
     after: NotRequired[str]
-    """The age at which attempts are moved to cold storage."""
+    """The age at which they are moved. Results move earlier if a node's disk is short."""
     enabled: NotRequired[bool]
-    """Whether attempts are moved. Those that were already moved can still be read."""
+    """Whether anything is moved. What was already moved can still be read."""
     description: NotRequired[str]
     """A free-text description."""
 
 
 class DepotRequest(TypedDict):
-    """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
+    """Cold storage that moves old attempts, logs and results to a bucket or directory."""
 
     name: str
     place: str
@@ -3058,9 +3060,9 @@ class DepotRequest(TypedDict):
     connection: NotRequired[str]
     """The connection to S3-compatible storage, with auth: aws."""
     after: NotRequired[str]
-    """The age at which attempts are moved to cold storage."""
+    """The age at which they are moved. Results move earlier if a node's disk is short."""
     enabled: NotRequired[bool]
-    """Whether attempts are moved. Those that were already moved can still be read."""
+    """Whether anything is moved. What was already moved can still be read."""
     description: NotRequired[str]
     """A free-text description."""
 
@@ -7038,6 +7040,14 @@ class NewPassword(TypedDict):
     old_password: NotRequired[str]
 
 
+class NewRecoveryKey(TypedDict):
+    """The key with which a restore decrypts a backup's secrets."""
+
+    backup: str
+    recovery_key: str
+    """It is in this response only. The cluster does not store it."""
+
+
 class NextFires(TypedDict):
     """A job's upcoming fire times, and its most recent past ones, newest first."""
 
@@ -9817,6 +9827,8 @@ class Retention(TypedDict):
     name: str
     keep: NotRequired[str]
     """How long runs are kept if no rule matches: 90d, or forever."""
+    results: NotRequired[str]
+    """How long a run with files is kept if it is its period's current result. At least `keep`."""
     rules: NotRequired[list[RetentionRule]]
     """Other periods for some runs. The first match applies."""
     incidents: NotRequired[str]
@@ -9833,6 +9845,8 @@ class RetentionRequest(TypedDict):
     name: str
     keep: NotRequired[str]
     """How long runs are kept if no rule matches: 90d, or forever."""
+    results: NotRequired[str]
+    """How long a run with files is kept if it is its period's current result. At least `keep`."""
     rules: NotRequired[list[RetentionRule]]
     """Other periods for some runs. The first match applies."""
     incidents: NotRequired[str]
@@ -9848,6 +9862,7 @@ class RetentionRequestPatch(TypedDict):
 
     name: NotRequired[str | None]
     keep: NotRequired[str | None]
+    results: NotRequired[str | None]
     rules: NotRequired[list[RetentionRule] | None]
     incidents: NotRequired[str | None]
     keep_on_nodes: NotRequired[str | None]
@@ -9863,6 +9878,8 @@ class RetentionRule(TypedDict):
     """The namespace."""
     job: NotRequired[str]
     """The job, as namespace/name."""
+    results: NotRequired[str]
+    """How long a run with files is kept if it is its period's current result. At least `keep`."""
 
 
 class RetryPolicy(TypedDict):
@@ -13115,7 +13132,7 @@ class Work(TypedDict):
     """The run that decided the outcome, or that is open."""
     is_repeated: bool
     is_out_of_date: bool
-    """Whether the work succeeded, but was marked as wrong or built on a replaced result."""
+    """Whether the work succeeded, but is marked wrong, lost a file or used a replaced result."""
     reason: str
     completed_at: str | None
 

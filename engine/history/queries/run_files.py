@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from engine.core.ids import ExecutionId
+from engine.core.ids import ExecutionId, JobId
+from engine.files.store import Area, ContentId
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_records import RunStart, records_of
 from engine.history.queries.workflow_steps import steps_of
@@ -27,6 +28,11 @@ class RunFile(NamedTuple):
     namespace: str
     attempt: int
     file: StoredFile
+
+    @property
+    def content(self) -> ContentId:
+        """The ID of its content, which is valid only if the file was stored."""
+        return ContentId(Area.FILES, self.namespace, self.file.digest)
 
 
 class StepRun(NamedTuple):
@@ -73,6 +79,12 @@ def runs_with_files(history: Readable, runs: Collection[ExecutionId]) -> set[Exe
     folders = with_steps(history, {run: run for run in runs})
     leavers = {run for (run,) in _rows(history, "runs_with_files", ids=[*folders.values()])}
     return {folder.partition("/")[0] for folder, run in folders.items() if run in leavers}
+
+
+def owners_of_files(history: Readable, digests: Collection[str] | None = None) -> list[JobId]:
+    """Return the jobs and workflows whose runs have left files, or one of those with `digests`."""
+    listed = None if digests is None else ",".join(digests)
+    return [job_id for (job_id,) in _rows(history, "owners_of_files", digests=listed)]
 
 
 def with_steps(history: Readable, folders: Mapping[str, ExecutionId]) -> dict[str, ExecutionId]:

@@ -23,7 +23,7 @@ from engine.history.export.segments import segment_path
 from engine.history.readable import Readable
 from engine.history.retention.cold_cache import Day, Piece
 from engine.history.retention.expiry import bind_condition, held_runs
-from engine.history.retention.policy import archive_expired_rows
+from engine.history.retention.policy import NOTHING_HELD, LegalHoldScope, archive_expired_rows
 from engine.history.retention.window import LOCAL_SINCE_MARKER
 from engine.history.storage.memory_limits import parquet_options, rows_that_fit
 from engine.history.storage.run_rows import imported_by
@@ -154,16 +154,16 @@ def load_cold_rows(db: duckdb.DuckDBPyConnection, table: Table, paths: Iterable[
     )
 
 
-def delete_local_runs(history: History, day: Day) -> None:
+def delete_local_runs(history: History, day: Day, results: LegalHoldScope = NOTHING_HELD) -> None:
     """Delete this node's runs of a day that are verified to be in cold storage.
 
-    Runs on legal hold stay. So do workflow runs, through which a hold finds their steps, and
-    imported runs, which are the only record of their jobs' names.
+    Runs on legal hold stay, and the current `results`. So do workflow runs, through which a hold
+    finds their steps, and imported runs, which are the only record of their jobs' names.
 
     Raises:
         NotReady: the cold storage cannot be read, or legal holds cannot be evaluated.
     """
-    held = history.held()
+    held = history.held() | results
     may_go = f"""
         {OF_DAY} AND id NOT IN (SELECT run_id FROM workflow_steps)
         AND id NOT IN ({held_runs(held.condition)})

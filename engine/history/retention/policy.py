@@ -76,9 +76,11 @@ class Rule:
     """Retention period in days for the runs of a namespace or a job.
 
     The job is given by its id or as `namespace/name`. If `days` is None, runs are kept forever.
+    `result_days` applies instead to a period's current result, if that has files.
     """
 
     days: int | None
+    result_days: int | None = None
     namespace: str = ""
     job: str = ""
 
@@ -87,12 +89,13 @@ class Rule:
 class Retention:
     """Retention settings for the history. The first rule that matches a run applies.
 
-    `days` applies to all other runs; None keeps them forever. `incident_days` counts from the last
-    change of a resolved incident or anomaly. After `local_days`, runs are only in cold storage.
-    `changed_us` is when the cluster's policy was last edited or deleted.
+    `days` and `result_days` apply to all other runs; None keeps them forever. `incident_days`
+    counts from the last change of a resolved incident or anomaly. After `local_days`, runs are
+    only in cold storage. `changed_us` is when the cluster's policy was last edited or deleted.
     """
 
     days: int | None = None
+    result_days: int | None = None
     incident_days: int | None = None
     rules: tuple[Rule, ...] = ()
     archive: Path | None = None
@@ -109,6 +112,13 @@ class Retention:
     def applies_at(self, now_us: Instant) -> bool:
         """Return whether the policy is a day old. Until then, a mistake can still be corrected."""
         return now_us - self.changed_us >= GRACE_US
+
+    def result_days_of(self, job_id: str, namespace: str, name: str) -> int | None:
+        """Return how long a job's current results are kept, or None for forever."""
+        for rule in self.rules:
+            if rule.job in (job_id, f"{namespace}/{name}") or rule.namespace == namespace:
+                return rule.result_days
+        return self.result_days
 
     def kept_since(self, now_us: Instant) -> Instant:
         """Return the time from which no run or event has expired, or 0 if none ever does."""
@@ -154,7 +164,7 @@ class LegalHoldScope:
         jobs: the jobs whose rows are held, by id or namespace/name. A workflow includes its steps.
         runs: the held workflow runs and steps that are in progress, and so in no table yet.
         open_runs: all workflow runs and steps in progress, which keep their rows until they end,
-            and the runs whose files dependents still read.
+            the runs whose files dependents still read, and the current results.
     """
 
     entries: frozenset[tuple[str, str]] = frozenset()
@@ -230,6 +240,7 @@ class Prunable(Protocol):
 
     export_dir: Path
     held: Callable[[], LegalHoldScope]
+    kept_results: Callable[[Retention, Instant], LegalHoldScope]
 
     def cursor(self) -> AbstractContextManager[duckdb.DuckDBPyConnection]:
         """Provide a new database cursor for one thread and one unit of work."""
@@ -295,7 +306,7 @@ def prune(
     now_us: Instant,
     beyond: Mapping[str, Instant] = MappingProxyType({}),
 ) -> int:
-    """Delete expired rows up to a log entry, except those on legal hold. Return the count.
+    """Delete expired rows up to a log entry, except held ones and results. Return the count.
 
     Their exported files are marked to be rewritten. `beyond` has the namespaces that exceed their
     quota, each with the first day that it keeps.
@@ -305,7 +316,7 @@ def prune(
         OSError: the archive cannot be written; nothing is deleted.
     """
     expired = partial(expiry_conditions, retention, now_us, upto=upto, beyond=beyond)
-    held = history.held()
+    held = history.held() | history.kept_results(retention, now_us)
     days: dict[Table, list[str]] = {}
     with history.cursor() as db:
         for table, expiry in expired(held).items():
@@ -372,9 +383,15 @@ def retention_of(resource: Resource | None) -> Retention | None:
     spec = RetentionSpec.model_validate(resource.body)
     return Retention(
         days=days_of(spec.keep),
+        result_days=days_of(spec.results),
         incident_days=days_of(spec.incidents),
         rules=tuple(
-            Rule(days=days_of(rule.keep), namespace=rule.namespace, job=rule.job)
+            Rule(
+                days=days_of(rule.keep),
+                result_days=days_of(rule.results),
+                namespace=rule.namespace,
+                job=rule.job,
+            )
             for rule in spec.rules
         ),
         local_days=days_of(spec.keep_on_nodes),

@@ -59,6 +59,7 @@ class QueryContext:
     Attributes:
         compute: returns the rows of a computed table.
         find_files: returns the files for a call of `run_file`, given its job and file name.
+        fetch_file: brings one of those files to this node, and returns its problem if it cannot.
         filters: see `QueryRequest`, also for `has_steps`.
         is_report: whether the query has the workers and the longer time limit of reports.
         is_trusted: whether the SQL is Chronos's own, so that a filter is enough to hide rows.
@@ -67,6 +68,7 @@ class QueryContext:
 
     compute: Callable[[str], Iterable[Document]] = _no_rows_available
     find_files: Callable[[str, str], FileSeries] = _no_files_available
+    fetch_file: Callable[[FileSeries, TableFile], str] = lambda _series, _file: ""
     filters: Mapping[str, str] = field(default_factory=dict)
     has_steps: bool = False
     is_report: bool = False

@@ -9,6 +9,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Generator, Iterator
 from contextlib import AbstractContextManager, closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -31,6 +32,7 @@ from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import export_progress
 from engine.history.export.snapshots import snapshot
 from engine.history.retention.cold_cache import ColdCacheLimitExceeded, ColdStorageCache
+from engine.history.sandbox.fetched_files import FetchedFiles
 from engine.history.sandbox.file_calls import file_calls
 from engine.history.sandbox.interface import (
     PLAIN_QUERY,
@@ -151,6 +153,8 @@ class SqlSandbox:
         )
         workers = self._report_workers if context.is_report else self._query_workers
 
+        fetched = FetchedFiles(request.series, context)
+
         def run(request: QueryRequest) -> tuple[Document, bytes, Instant]:
             with self._reserve(workers, visibility) as memory:
                 self._refresh_export()
@@ -158,15 +162,15 @@ class SqlSandbox:
                 with snapshot(self._export_dir, [JOBS.name]) as files:
                     request = replace(request, snapshot=files)
                     ((header, payload),) = self._processes.responses(
-                        workers, memory, running, request
+                        workers, memory, running, request, fetched.fetch
                     )
             return header, payload, as_of
 
         with self._registered(running):
-            header, payload, as_of = run(request)
+            header, payload, as_of = fetched.repeat_if_late(partial(run, request))
             if "needs" in header:
                 with self._supplied(request, header["needs"], visibility, context) as request:
-                    header, payload, as_of = run(request)
+                    header, payload, as_of = fetched.repeat_if_late(partial(run, request))
         loaded = orjson.loads(payload) if request.format == "json" else None
         return SqlQueryResult(
             columns=header["columns"],
@@ -224,15 +228,15 @@ class SqlSandbox:
     def _chunks(
         self, running: RunningQuery, request: QueryRequest, context: QueryContext
     ) -> Generator[bytes, None, None]:
-        workers = self._stream_workers
+        workers, fetch = self._stream_workers, FetchedFiles(request.series, context).fetch
         with self._registered(running), self._reserve(workers, running.visibility) as memory:
-            ((header, _),) = self._processes.responses(workers, memory, running, request)
+            ((header, _),) = self._processes.responses(workers, memory, running, request, fetch)
             with (
                 snapshot(self._export_dir, header["needs"]["files"]) as files,
                 self._supplied(request, header["needs"], running.visibility, context) as request,
                 closing(
                     self._processes.responses(
-                        workers, memory, running, replace(request, snapshot=files)
+                        workers, memory, running, replace(request, snapshot=files), fetch
                     )
                 ) as responses,
             ):

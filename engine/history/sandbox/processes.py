@@ -6,7 +6,7 @@ import json
 import subprocess
 import sys
 import threading
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -24,6 +24,7 @@ from engine.core.memory_budget import (
 from engine.history.sandbox.interface import RunningQuery, query_error
 from engine.history.sandbox.protocol import (
     REDUCE_QUERY_HINT,
+    FetchResult,
     ProfileRequest,
     QueryRequest,
     read_frame,
@@ -87,8 +88,12 @@ class WorkerProcesses:
         memory: Reservation,
         running: RunningQuery,
         request: QueryRequest | ProfileRequest,
+        fetch_file: Callable[[str], str] = lambda _: "",
     ) -> Generator[tuple[Document, bytes], None, None]:
-        """Send a request to a worker, and yield any chunks and then its final response."""
+        """Send a request to a worker, and yield any chunks and then its final response.
+
+        `fetch_file` provides a file that the worker asks for, and returns its problem if it cannot.
+        """
         idle = self._take_idle_worker(workers)
         process = idle or self._spawn(workers)
         with self._lock:
@@ -102,9 +107,13 @@ class WorkerProcesses:
                 header, payload = _exchange(
                     process, request, workers.seconds_max, startup_s, running
                 )
-                while "chunk" in header:
-                    yield header, payload
-                    header, payload = _exchange(process, None, workers.seconds_max, 0, running)
+                while "chunk" in header or "fetch" in header:
+                    reply = None
+                    if "fetch" in header:
+                        reply = FetchResult(fetch_file(header["fetch"]))
+                    else:
+                        yield header, payload
+                    header, payload = _exchange(process, reply, workers.seconds_max, 0, running)
             has_finished = True
         finally:
             with self._lock:
@@ -169,7 +178,7 @@ class WorkerProcesses:
 
 def _exchange(
     process: subprocess.Popen[bytes],
-    request: QueryRequest | ProfileRequest | None,
+    request: QueryRequest | ProfileRequest | FetchResult | None,
     seconds_max: float,
     startup_s: float,
     running: RunningQuery,

@@ -38,7 +38,8 @@ class TableFile(msgspec.Struct, frozen=True, kw_only=True):
     Attributes:
         table: its profile, if one was recorded.
         labels: the values of further columns, which are text unless they are in `LABEL_TYPES`.
-        problem: the error of a query that needs the file, if it is not on this node.
+        path: where the file is once the node has it. A worker asks for it if it is not there.
+        problem: the error of a query that needs the file, if it cannot be had.
     """
 
     path: str
@@ -63,6 +64,12 @@ class FileSeries(msgspec.Struct, frozen=True, kw_only=True):
     problem: str = ""
     notice: str = ""
     """A warning for the query's caller."""
+
+
+class FetchResult(msgspec.Struct, frozen=True):
+    """The node's response to a worker that has asked for a `TableFile`."""
+
+    problem: str = ""
 
 
 class ProfileRequest(msgspec.Struct, frozen=True, tag=True):

@@ -75,6 +75,8 @@ class PublishedTables:
         self.trusted = self._connect(export_dir)
         self._imported = ImportedSegments(self.trusted)
         self._unused: QueryDatabase | None = None
+        self.fetch_file: Callable[[str], str] = lambda _: ""
+        """See `QueryFiles.fetch`."""
         self._parallel: duckdb.DuckDBPyConnection | None = None
 
     def close(self) -> None:
@@ -120,7 +122,7 @@ class PublishedTables:
             database, locate = self._parallel_database(), str
         else:
             database, self._unused = self.prepare(), None
-            locate = database.files.add
+            locate, database.files.fetch = database.files.add, self.fetch_file
         with ExitStack() as stack, database.cursor as cursor:
             for name in _exported(names):
                 condition = request.condition(name) if name in read else "true"

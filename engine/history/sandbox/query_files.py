@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+from collections.abc import Callable
 from datetime import UTC, datetime
 from io import FileIO
 from pathlib import Path
@@ -40,6 +41,8 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
         self._problems: dict[str, str] = {}
         self.problem = ""
         """Why a file that the query needed could not be opened."""
+        self.fetch: Callable[[str], str] = lambda _: ""
+        """Has the node put a run's file at its path, and returns why it could not, if so."""
 
     def add(self, path: Path) -> str:
         """Make a file readable, and return its name, which includes that of its day's folder."""
@@ -66,7 +69,11 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
     def open(self, path: str, mode: str = "rb", **_: Any) -> FileIO:
         if mode != "rb":
             raise PermissionError("a query cannot write files")
-        if problem := self.problem_of(path):
+        is_elsewhere = path in self._tables and not self._paths[path].exists()
+        problem = self.problem_of(path)
+        if is_elsewhere and not problem:
+            problem = self.fetch(str(self._paths[path]))
+        if problem:
             self.problem = problem
             raise PermissionError(problem)
         try:

@@ -38,6 +38,7 @@ from engine.history.sandbox.plan import plan_document
 from engine.history.sandbox.protocol import (
     MALFORMED_FIELD,
     REDUCE_QUERY_HINT,
+    FetchResult,
     ProfileRequest,
     QueryRequest,
     TableFile,
@@ -79,6 +80,14 @@ def main() -> None:
         write_frame(sink, payload)
         sink.flush()
 
+    def fetch_file(path: str) -> str:
+        seconds_left = signal.alarm(0)
+        respond({"fetch": path}, b"")
+        result = msgspec.json.decode(read_frame(source) or b"", type=FetchResult)
+        signal.alarm(seconds_left)
+        return result.problem
+
+    worker.tables.fetch_file = fetch_file
     while (frame := read_frame(source)) is not None:
         request = msgspec.json.decode(frame, type=QueryRequest | ProfileRequest)
         if isinstance(request, ProfileRequest):

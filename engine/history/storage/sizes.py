@@ -1,4 +1,4 @@
-"""Measures each namespace's history and files, and finds the days that exceed its quota."""
+"""Measures each namespace's history, and finds the days that exceed its quota."""
 
 from __future__ import annotations
 
@@ -22,8 +22,6 @@ FROM (
     SELECT namespace, recorded_at,
            strlen(response) + strlen(error) + strlen(reason) + strlen(url) + {ROW_BYTES}
     FROM executions
-    UNION ALL
-    SELECT namespace, recorded_at, size_bytes FROM run_files WHERE digest IS NOT NULL
 )
 WHERE namespace IN (SELECT unnest($names))
 GROUP BY ALL ORDER BY day DESC

@@ -1,4 +1,4 @@
-"""Cold storage (the `depot` kind): holds the attempts of old runs to save disk space on nodes."""
+"""Cold storage (the `depot` kind): holds old attempts, logs and results to save disk space."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ AFTER_US_MIN: Final = 86_400_000_000
 
 @kind("depot", plural="depots", is_global=True, guard="admin:cluster")
 class DepotSpec(Placed):
-    """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
+    """Cold storage that moves old attempts, logs and results to a bucket or directory."""
 
     after: Duration = "30d"
-    """The age at which attempts are moved to cold storage."""
+    """The age at which they are moved. Results move earlier if a node's disk is short."""
     enabled: bool = True
-    """Whether attempts are moved. Those that were already moved can still be read."""
+    """Whether anything is moved. What was already moved can still be read."""
     description: Description = ""
 
     @field_validator("after")

@@ -46,7 +46,18 @@ def check_rule_scope(namespace: str, job: str) -> None:
         raise ValueError(f"{job!r} has no namespace; write it as default/{job}")
 
 
+def _check_results(keep: str, results: str) -> None:
+    run_days, result_days = days_of(keep), days_of(results)
+    if result_days is not None and (run_days is None or run_days > result_days):
+        raise ValueError(
+            f"a result is deleted with its run, so results: {results} needs keep: {results} or less"
+        )
+
+
 Days = Annotated[str, AfterValidator(_is_days)]
+_RESULTS: Final = (
+    "How long a run with files is kept if it is its period's current result. At least `keep`."
+)
 
 
 class RetentionRule(Checked):
@@ -57,10 +68,12 @@ class RetentionRule(Checked):
     """The namespace."""
     job: Annotated[str, Field(max_length=300)] = ""
     """The job, as namespace/name."""
+    results: Annotated[Days, Field(description=_RESULTS)] = FOREVER
 
     @model_validator(mode="after")
     def _check_scope(self) -> RetentionRule:
         check_rule_scope(self.namespace, self.job)
+        _check_results(self.keep, self.results)
         if set(self.namespace + self.job) & set("*?["):
             raise ValueError("a retention rule takes no pattern; write one rule for each name")
         return self
@@ -73,6 +86,7 @@ class RetentionSpec(Spec):
     keep: Annotated[
         Days, Field(description="How long runs are kept if no rule matches: 90d, or forever.")
     ] = FOREVER
+    results: Annotated[Days, Field(description=_RESULTS)] = FOREVER
     rules: Annotated[tuple[RetentionRule, ...], Field(max_length=1_000)] = ()
     """Other periods for some runs. The first match applies."""
     incidents: Annotated[
@@ -82,6 +96,11 @@ class RetentionSpec(Spec):
         Days, Field(description="How long the nodes keep runs that are also in cold storage.")
     ] = FOREVER
     description: Description = ""
+
+    @model_validator(mode="after")
+    def _check_periods(self) -> RetentionSpec:
+        _check_results(self.keep, self.results)
+        return self
 
     def name_problem(self, name: str) -> str:
         return "" if name == NAME else f"a cluster has one retention policy, which is named {NAME}"

@@ -93,6 +93,9 @@ class ApplyResources(Command, frozen=True, kw_only=True):
     def required_level(self) -> tuple[int, str]:
         """Return the required log format level. Some fields need a higher one than their kind."""
         # The highest level comes first, because the first match is the result.
+        policies = [draft.body for draft in self.save if draft.kind == "retention"]
+        if any("results" in part for body in policies for part in (body, *body.get("rules", ()))):
+            return 8, "the retention of results"
         if any(draft.kind == NAMESPACE and "allowed_machines" in draft.body for draft in self.save):
             return 7, "the field allowed_machines of a namespace"
         if any(draft.kind == "repository" and "catalogue" in draft.body for draft in self.save):

@@ -4,6 +4,7 @@ from tests.kit.routes.requests import Case
 
 CASES = {
     "take_over_backup": Case("backups/$resource:backup/-/take-over", status=409),
+    "create_recovery_key": Case("backups/$resource:backup/-/recovery-key?replace=true"),
     "backup_status": Case("backups/$resource:backup/-/status"),
     "run_backup": Case("backups/$resource:backup/-/run"),
 }

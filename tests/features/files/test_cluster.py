@@ -1,7 +1,6 @@
 """Jobs with code and files on real nodes and workers, judged by what their commands received."""
 
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -219,21 +218,6 @@ def test_files_of_another_namespace_are_not_left_out_silently(project):
     assert "lacks pay, because it ran in another namespace" in warning
 
 
-def test_files_count_toward_the_history_quota(project):
-    team = {"kind": "namespace", "name": "limited", "quotas": {"max_history_bytes": 10**9}}
-    write = 'head -c 3000000 /dev/zero > "$CHRONOS_FILES/a"'
-    project.apply(job("large", write, namespace="limited"))
-    project.ctl("job", "run", "limited/large", "--wait", "2m")
-    project.ctl("run", "files", "limited/large")  # waits for the history
-    project.apply(team)
-
-    def used():
-        usage = project.node.request("GET", "/api/v1/namespaces/-/usage")["namespaces"]
-        return next(each for each in usage if each["name"] == "limited")["history_bytes"] or 0
-
-    assert 3_000_000 < wait_for(used) < 3_010_000
-
-
 def test_a_canary_tries_new_code(project):
     project.write({"word": "old"})
     project.apply(job("tried", "cat word", code="."))
@@ -252,7 +236,7 @@ def test_a_dependent_does_not_start_without_an_upstream_file(project):
     assert project.succeed("reader")["response"] == "./source/data:gone\n"
     shutil.rmtree(project.node.data_dir / "run-files")
     assert "the upstream file source/data is missing" in project.run("reader")["error"]
-    assert "was deleted" in project.try_ctl("run", "files", "source", "data").stderr
+    assert "was lost" in project.try_ctl("run", "files", "source", "data").stderr
 
 
 def test_a_repair_reuses_a_step_and_its_files_only_while_the_code_is_the_same(project, tmp_path):
@@ -381,7 +365,7 @@ def test_a_redaction_deletes_the_files_that_have_the_text(project):
     project.node.request(
         "POST", "/api/v1/audit/redact", json={"text": "hunter22", "runs": [run["id"]]}
     )
-    assert "redaction" in project.try_ctl("run", "files", "leaky", "leak").stderr
+    assert "redacted" in project.try_ctl("run", "files", "leaky", "leak").stderr
     assert project.ctl("run", "files", "leaky", "other").stdout == "fine\n"
 
 
@@ -399,48 +383,6 @@ def test_a_redaction_deletes_and_lists_a_file_that_it_cannot_search(project, tmp
     )
     assert "redaction" in project.try_ctl("run", "files", "packer", "cut.gz").stderr
     project.ctl("run", "files", "packer", "whole.gz", "--to", str(tmp_path / "saved"))
-
-
-def test_files_are_deleted_oldest_first_but_code_and_held_files_stay(tmp_path):
-    limit = {"history": {"logs": {"disk_max": "5MiB"}}}
-    with nodes_with_commands(tmp_path / "node", 1, **limit) as nodes:
-        project = Project(tmp_path / "project", nodes.leader())
-        project.write({"padding": "x" * 10_000})
-        write = 'head -c 1400000 /dev/urandom > "$CHRONOS_FILES/data"'
-        project.apply(job("held", write), job("daily", write, code="."))
-        project.apply(
-            {"kind": "hold", "name": "case", "reason": "A case.", "jobs": ["default/held"]}
-        )
-        runs = [project.succeed(name) for name in ("held", "daily", "daily")]
-        for path in project.node.data_dir.glob("*/stored/*/*"):
-            os.utime(path, (path.stat().st_mtime - 1_800,) * 2)
-        runs.append(project.succeed("daily"))
-        wait_for(lambda: "oldest files deleted" in project.node.log())
-        is_kept = [not project.try_ctl("run", "files", run["id"], "data").exit_code for run in runs]
-        assert is_kept == [True, False, True, True]
-        project.succeed("daily")
-
-
-def test_waiting_work_and_dependents_protect_only_the_files_that_they_read(tmp_path):
-    limit = {"history": {"logs": {"disk_max": "5MiB"}}}
-    with nodes_with_commands(tmp_path / "node", 1, **limit) as nodes:
-        project = Project(tmp_path / "project", nodes.leader())
-        project.write({"main.sh": ""})
-        small, large = (f'head -c {n} /dev/urandom > "$CHRONOS_FILES/data"' for n in (9, 1_400_000))
-        reader = job("report", SHOW_UPSTREAM, dependencies=["extract"], schedule=None)
-        waiting = workflow("waiting", "write>wait", write=small, wait="sleep 600")
-        project.apply(job("extract", small), reader, waiting, job("other", large))
-        result = project.succeed("extract")
-        project.ctl("job", "run", "waiting")
-        step = wait_for(lambda: [*project.node.data_dir.glob("run-files/stored/*/*")][1:])
-        others = [project.succeed("other") for _ in range(4)]
-
-        def is_kept(run):
-            return not project.try_ctl("run", "files", run["id"], "data").exit_code
-
-        wait_for(lambda: not is_kept(others[0]))
-        assert is_kept(result)
-        assert all(path.exists() for path in step)
 
 
 @pytest.mark.external

@@ -3,7 +3,9 @@
 import pytest
 
 from tests.kit.cluster import HTTP, PATIENCE_S
-from tests.kit.projects import nodes_with_commands
+from tests.kit.features.files import day
+from tests.kit.features.results import daily_table, query_total
+from tests.kit.projects import Project, nodes_with_commands
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -43,3 +45,26 @@ def test_a_team_reads_only_its_own_files(tmp_path, monkeypatch):
         assert run["id"] in own[4].text
         assert [response.status_code for response in other] == [400, 400, 404, 404, 404]
         assert "there is no job" in other[0].text
+
+
+def test_after_a_move_a_query_names_the_days_that_the_new_team_cannot_read(tmp_path, monkeypatch):
+    monkeypatch.setitem(HTTP.headers, "Authorization", f"Bearer {ADMIN_KEY}")
+    monkeypatch.setenv("CHRONOS_API_KEY", ADMIN_KEY)
+    auth = {"type": "api_key", "keys": [{"name": "admin", "key": ADMIN_KEY}]}
+    with nodes_with_commands(tmp_path / "node", 1, auth=auth) as nodes:
+        project = Project(tmp_path / "project", node := nodes.leader())
+        project.apply(daily_table())
+        for ago in (3, 2):
+            project.repair("sales", "--date", day(ago))
+        project.ctl("job", "set", "sales", "namespace=shop")
+        key = {"name": "shop", "roles": ["viewer"], "namespaces": ["shop"]}
+        team = {
+            "Authorization": f"Bearer {node.request('POST', '/api/v1/keys', json=key)['secret']}"
+        }
+        hidden = f"the results of {day(3)}, {day(2)} were written before the job moved"
+        assert hidden in query_total(node, "shop/sales", headers=team)
+
+        project.ctl("job", "run", "shop/sales", "--date", day(1), "--wait", "2m")
+        assert query_total(node, "shop/sales") == 300
+        assert hidden in query_total(node, "shop/sales", headers=team)
+        assert query_total(node, "shop/sales", f"run_date = '{day(1)}'", team) == 100

@@ -34,6 +34,7 @@ FILES = {
     "drawing.svg": '<svg xmlns="http://www.w3.org/2000/svg"/>',
 }
 NAMES = [*FILES, "none.png", "large.png"]
+UNREADABLE = ("none.png", "broken.parquet", "a.png")
 COPY = (
     'test "$FAIL" != 1 && cp * "$CHRONOS_FILES" && '
     f"head -c {limits.REPORT_IMAGES.maximum} /dev/zero | "
@@ -58,6 +59,8 @@ def project(tmp_path_factory):
         parts = [{"file": {"job": "sales", "name": name}} for name in NAMES]
         parts.append({"file": {"job": "gone", "name": "a.png"}, "width": 6})
         project.apply({"kind": "report", "name": "board", "queries": parts})
+        readable = [part for part in parts if part["file"]["name"] not in UNREADABLE]
+        project.apply({"kind": "report", "name": "whole", "queries": readable})
         yield project
 
 
@@ -128,30 +131,32 @@ def test_the_console_shows_the_files(pages):
     assert len(page.get("image") or page.get("imgs")) == 3
 
 
-def send(project, name, **report):
-    """Run a report job, and return the text and the attachments of its email."""
+def send(project, name, kind="default/whole", **report):
+    """Run a report job, and return its run and its emails."""
     with mailbox() as server:
         address = f"smtp://127.0.0.1:{server.port}?to=ann@example.com"
-        order = {"kind": "default/board", "channel": "boss", "format": "html"} | report
+        order = {"kind": kind, "channel": "boss", "format": "html"} | report
         job = {"name": name, "schedule": "@yearly", "dispatch": {"type": "report", "report": order}}
         channel = {"kind": "channel", "name": "boss", "address": address, "reports_only": True}
-        project.apply(channel, job)
-        project.succeed(name)
-    text, *files = server.mails[0][1].get_payload()
-    contents = {file.get_filename(): file.get_payload(decode=True) for file in files}
-    return text.get_payload(decode=True).decode(), contents
+        project.apply(channel, job | {"retry_policy": {"max_attempts": 1}})
+        return project.run(name), server.mails
 
 
 def test_an_email_has_the_files_that_the_report_does_not_show(project):
-    text, files = send(project, "all")
-    assert [*files][1:] == ["model.pkl", "broken.parquet"]
-    assert files["model.pkl"] == FILES["model.pkl"]
-    assert "Not attached: large.png, because it would exceed" in text
+    _, [(_, mail)] = send(project, "all")
+    text, _, attached = mail.get_payload()
+    assert attached.get_filename() == "model.pkl"
+    assert attached.get_payload(decode=True) == FILES["model.pkl"]
+    assert b"Not attached: large.png, because it would exceed" in text.get_payload(decode=True)
+
+
+def test_a_report_that_would_leave_out_a_file_fails_and_is_not_sent(project):
+    run, mails = send(project, "incomplete", "default/board")
+    assert (run["status"], mails) == ("failed", [])
+    for cause in ("broken.parquet of", "2026-01-02, has no file none.png", "no job default/gone"):
+        assert cause in run["error"]
 
 
 def test_a_report_shows_no_file_from_outside_its_scope(project):
-    text, files = send(project, "limited", namespace="shop")
-    (page,) = files.values()
-    assert b"There is no job default/sales" in page
-    assert b"plain" not in page
-    assert "model.pkl" not in text
+    run, mails = send(project, "limited", namespace="shop")
+    assert ("There is no job default/sales" in run["error"], mails) == (True, [])

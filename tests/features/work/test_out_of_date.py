@@ -2,8 +2,8 @@
 
 import pytest
 
-from app.features.files.results import current_results
 from engine.core import limits
+from engine.history.queries.current_results import current_results
 from tests.kit.pipeline import TARGET, days
 
 

@@ -5,11 +5,13 @@ from __future__ import annotations
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import httpx
 
+from app.features.backups.result_copier import ResultCopier
 from app.features.backups.writer import BackupWriter
 from engine.core.clock import SystemClock
 from engine.history.store import History
@@ -78,6 +80,7 @@ class BackupHarness:
             modules=api_node.plugins.files,
             folder=folder,
             allowed=[folder.parent],
+            open_results=partial(ResultCopier, api_node.context),
         )
 
     async def copy_state(self, path: Path) -> int:

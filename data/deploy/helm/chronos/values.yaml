@@ -111,7 +111,7 @@ restore:
   at: ""                   # a point in time of that backup; "" is the latest
   chain: ""                # the chain to restore, if several clusters wrote to that backup
   repeatRuns: false        # whether the runs that followed `at` may run again
-  keySecret: ""            # a Secret with the key `secrets.key`, which backups do not contain
+  keySecret: ""            # a Secret with the entry `recovery-key`, or else `secrets.key`
   env: []                  # variables for the restore only, such as AWS_ACCESS_KEY_ID
   snapshot: ""             # the VolumeSnapshot from which you created the volume of pod 0
 

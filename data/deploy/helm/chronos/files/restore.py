@@ -42,7 +42,10 @@ elif has_data:
 elif is_any_node_running():
     sys.stderr.write("not restoring, because the cluster is running: this node joins it instead\n")
 elif BACKUP:
-    if KEY:
+    recovery_key = Path(KEY).with_name("recovery-key") if KEY else None
+    if recovery_key and recovery_key.exists():
+        os.environ["CHRONOS_RECOVERY_KEY"] = recovery_key.read_text().strip()
+    elif KEY:
         DATA.mkdir(mode=0o700, exist_ok=True)
         shutil.copyfile(KEY, DATA / "secrets.key")
     options = ["--at", os.environ["RESTORE_AT"], "--chain", os.environ["RESTORE_CHAIN"]]
