@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from app.writes.command_passwords import check_command_passwords
 from app.writes.fire_times import FireTimes
 from app.writes.followed_jobs import check_creation, check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
@@ -240,6 +241,8 @@ class Jobs:
         if shared is not None and "compatibility" not in job.spec.set_by_upgrade:
             document = {"compatibility": [], **document}  # another region omits an empty list
         spec, enabled = self._parser.parse(document, job)
+        if shared is None:
+            check_command_passwords(spec, job)
         spec = resolved_follower(self._view, spec, document, job)
         if canary and canary.trial and not allows_trial(self._view, job):
             reason = "a trial is not possible with covers, or in a chain that shares one schedule"
@@ -501,6 +504,7 @@ class Jobs:
                     spec = scoped_job(self._view, spec, None, actor, document)
                     warn_about_reach(self._view, spec)
                     check_request(spec)
+                    check_command_passwords(spec, restores.kept if restores else None)
                     identity = ReplicatedJobData(
                         restores.id if restores else job_id(request_id, position), 1
                     )

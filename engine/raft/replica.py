@@ -63,6 +63,7 @@ class _Pending(msgspec.Struct, array_like=True):
     repeated: bool = False
     origin: Origin = NO_ORIGIN
     person: str = ""
+    hides_passwords: bool = False
 
 
 class _Snapshot(msgspec.Struct):
@@ -256,6 +257,7 @@ def _to_wire(committed: Committed) -> _Pending:
         committed.repeated,
         committed.origin,
         committed.person,
+        committed.hides_passwords,
     )
 
 
@@ -273,4 +275,5 @@ def _from_wire(pending: _Pending) -> Committed:
         repeated=pending.repeated,
         origin=pending.origin,
         person=pending.person,
+        hides_passwords=pending.hides_passwords,
     )

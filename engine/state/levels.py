@@ -159,6 +159,7 @@ class Rules:
         self.deletes_anomalies_of_imports: Final = level >= 7
 
         # Not released yet.
+        self.hides_passwords_in_audit: Final = level >= 8
         self.follows_renames_in_texts: Final = level >= 8
         self.keeps_deleted_jobs: Final = level >= 8
 

@@ -138,4 +138,5 @@ def _committed(
         origin=structs.replace(entry.origin, notes=None) if entry.origin.notes else entry.origin,
         person=person,
         records_work=state.records_work,
+        hides_passwords=rules_at(entry.level).hides_passwords_in_audit,
     )

@@ -17,9 +17,11 @@ from app.console.widgets.layout import section
 from app.console.widgets.schema_form import EMPTY_VALUES
 from app.console.widgets.target import MAIN_TYPES
 from app.formats.document import write_yaml
+from engine.model.credentials.command_passwords import passwords_in_command
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS
+from engine.model.jobs.hidden_commands import COMMAND_OPTIONS
 from engine.model.jobs.job import unsaved_job
 from engine.model.jobs.short_form import PERIOD_DEFAULTS
 from engine.model.validation.texts import texts_in
@@ -80,10 +82,19 @@ def portable_document(job: Mapping[str, Any]) -> dict[str, Any]:
 def redacted_fields(document: Mapping[str, Any]) -> list[str]:
     """Return the paths of the fields in which `***` stands for a secret.
 
-    Only these parts of a job are redacted. Other targets refer to their secrets by name.
+    Only these parts of a job, and its commands, are redacted.
+    Other targets refer to their secrets by name.
     """
     paths = ("webhook.url", "webhook.headers.", "webhook.auth.", "dispatch.heartbeat.key")
-    return [path for path, text in texts_in(document) if HIDDEN in text and path.startswith(paths)]
+    return [
+        path
+        for path, text in texts_in(document)
+        if HIDDEN in text and (path.startswith(paths) or _is_command_with_password(path, text))
+    ]
+
+
+def _is_command_with_password(path: str, text: str) -> bool:
+    return path.rpartition(".")[2] in COMMAND_OPTIONS and bool(passwords_in_command(text))
 
 
 def show_definition(console: Console, job: types.Job) -> None:

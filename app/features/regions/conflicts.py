@@ -18,6 +18,7 @@ from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.clock import rfc3339
 from engine.federation.merging import leaf_fields
+from engine.model.jobs.hidden_commands import without_passwords
 from engine.model.jobs.job import Document, Job
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
@@ -40,6 +41,7 @@ def _conflict_document(view: View, conflict: Conflict) -> RegionConflict:
     except HoldsSecret:
         now = {}
     edit = without_internal_fields(conflict.body)
+    now, edit = now and without_passwords(now), edit and without_passwords(edit)
     return {
         "conflict": conflict.id,
         "thing": conflict.thing,

@@ -15,6 +15,7 @@ from engine.federation.region_choice import EffectivePlacement, Placements, choo
 from engine.model.calendar import Calendar
 from engine.model.credentials.literal_secrets import redacted_part
 from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.jobs.upgrade_fields import spec_without_upgrade_values, without_upgrade_values
 from engine.model.kinds import KINDS
@@ -135,7 +136,8 @@ def body_of(resource: ReplicatedDocument) -> Document:
     """
     if isinstance(resource, Job):
         # Each region's own upgrade writes its values, and a region that awaits one rejects them.
-        body = without_upgrade_values(job_document(resource), resource.spec)
+        body = with_passwords(job_document(resource), resource.spec)
+        body = without_upgrade_values(body, resource.spec)
         _check_secrets(resource, body)
         body = {name: value for name, value in body.items() if name not in REGION_LOCAL_FIELDS}
         body = with_written_fields(body, resource.spec.written)

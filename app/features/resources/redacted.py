@@ -9,8 +9,10 @@ from typing import Any, NamedTuple
 from app.cli.files import read_text
 from app.formats.document import parse
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.command_passwords import passwords_in_command
 from engine.model.credentials.literal_secrets import literal_secrets
 from engine.model.credentials.redaction import HIDDEN, is_sensitive
+from engine.model.jobs.hidden_commands import COMMAND_OPTIONS
 
 
 class TextField(NamedTuple):
@@ -22,10 +24,11 @@ class TextField(NamedTuple):
 
 
 def redacted_fields(document: dict[str, Any]) -> Iterator[TextField]:
-    """Yield the fields of a document that are redacted, or are URLs with a redacted part."""
+    """Yield the fields of a document that are redacted, or URLs or commands with such a part."""
     for field in _texts_below(_label(document), document):
         text = field.container[field.key]
-        if text == HIDDEN or (field.key == "url" and HIDDEN in text):
+        is_command = field.key in COMMAND_OPTIONS and passwords_in_command(text)
+        if text == HIDDEN or (HIDDEN in text and (field.key == "url" or is_command)):
             yield field
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -13,10 +15,17 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.secrets.rotation_writes import rotate_key
-from app.features.secrets.schemas import EncryptionKeyRotation, JobsToMove, MovedSecretList
+from app.features.secrets.schemas import (
+    CommandPassword,
+    EncryptionKeyRotation,
+    JobsToMove,
+    MovedSecretList,
+)
 from app.features.secrets.writes import SecretExtractor
+from app.writes.command_passwords import secret_hint
 from engine.core import limits
 from engine.model.credentials.references import replace_spec_secrets
+from engine.model.jobs.hidden_commands import command_passwords
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
@@ -44,6 +53,7 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Rep
             '["default/backup"]',
         )
     jobs = [find_job(services, str(ref)) for ref in refs]
+    in_commands = await run_in_threadpool(lambda: _command_passwords(jobs or services.view.jobs()))
     jobs = jobs or await run_in_threadpool(_jobs_with_inline_secrets, services.view)
     moved = await services.gate.writer(SecretExtractor).move(
         jobs[: limits.BULK_JOBS.maximum],
@@ -51,7 +61,8 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Rep
         request_id=str(key),
         dry_run=dry_run,
     )
-    return answer({"moved": moved, "more": len(jobs) > limits.BULK_JOBS.maximum})
+    has_more = len(jobs) > limits.BULK_JOBS.maximum
+    return answer({"moved": moved, "more": has_more, "in_commands": in_commands})
 
 
 @router.post("/-/rotate-key", responses=errors(400, 409, 503))
@@ -62,6 +73,14 @@ async def rotate_encryption_key(request: Request, key: Key) -> Reply[EncryptionK
     Login sessions, acknowledgement links and callback tokens become invalid.
     """
     return answer(await rotate_key(node_of(request), actor_of(request), key))
+
+
+def _command_passwords(jobs: Sequence[Job]) -> list[CommandPassword]:
+    return [
+        {"job": f"{job.namespace}/{job.name}", "field": field, "hint": secret_hint(password)}
+        for job in jobs
+        for field, password in command_passwords(job.spec)
+    ]
 
 
 def _jobs_with_inline_secrets(view: View) -> list[Job]:

@@ -107,7 +107,11 @@ def move(
     """Move credentials embedded in jobs into separate secrets that the jobs refer to."""
     with connected(context) as client:
         data = client.secrets.move({"jobs": jobs or []}, dry_run=dry_run)
-    show(data, output, rows(data["moved"], ("job", "field", "secret")))
+    lines = [*rows(data["moved"], ("job", "field", "secret"))]
+    if passwords := data["in_commands"]:
+        lines += ["", "These commands have a password, which is hidden. Move it by hand:"]
+        lines += [f"  {each['job']}, {each['field']}: {each['hint']}" for each in passwords]
+    show(data, output, lines)
     if data["more"]:
         write("there are more jobs: repeat the command")
 

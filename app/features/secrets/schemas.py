@@ -22,11 +22,20 @@ class MovedSecret(ResponseModel):
     secret: str
 
 
+class CommandPassword(ResponseModel):
+    """A password in a command. Its owner must move it, because that changes the command."""
+
+    job: str
+    field: str
+    hint: str
+
+
 class MovedSecretList(ResponseModel):
     """The secrets that were or would be moved. `more` is true if other jobs still have some."""
 
     moved: list[MovedSecret]
     more: bool
+    in_commands: list[CommandPassword]
 
 
 @renamed(fault="error")

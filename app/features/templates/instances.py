@@ -20,6 +20,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.hosts import host_port_of
 from engine.model.credentials.redaction import is_secret_reference, redacted_url
 from engine.model.jobs.document import job_document
+from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import (
     TEMPLATE_TAG,
     VALUES_TAG,
@@ -126,7 +127,7 @@ def installed_values(template: Template, job: Job) -> dict[str, str]:
     if job.spec.template_secrets is not None:
         return values | job.spec.template_secrets
     # An earlier release installed the job, or its request was edited by hand.
-    document = job_document(job)
+    document = with_passwords(job_document(job), job.spec)
     if "webhook" in document:
         document["webhook"] |= unredacted_webhook(job.spec.webhook)
     inferred = infer_values(template, document)

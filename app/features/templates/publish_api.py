@@ -43,6 +43,7 @@ from app.features.templates.schemas import (
 from app.features.templates.writes import TemplateWrites
 from app.formats.definitions import read_yaml
 from app.formats.document import with_quoted_text, write_yaml
+from app.writes.command_passwords import check_template_passwords
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
@@ -86,6 +87,7 @@ async def publish_template(
             raise invalid("namespace", f"{written!r:.60} differs from {namespace!r}", "remove one")
         namespace, text = namespace or written, write_yaml(fields)
     template = read_template(fields)
+    check_template_passwords(template, text)
     text = with_quoted_text(text)  # the stored text is parsed again, by the oldest rules
     target_namespace = str(namespace or "default")
     writes, actor = services.gate.writer(TemplateWrites), actor_of(request)

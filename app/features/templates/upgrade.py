@@ -32,6 +32,7 @@ from app.features.templates.redaction import (
 from app.writes.jobs import TemplateSecrets
 from app.writes.secret_holders import credentials_with, hidden_credentials
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.command_passwords import hide_passwords
 from engine.model.credentials.redaction import (
     HIDDEN,
     is_secret_reference,
@@ -40,6 +41,7 @@ from engine.model.credentials.redaction import (
 )
 from engine.model.jobs.code import code_document
 from engine.model.jobs.document import Defaults, job_document
+from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import TEMPLATE_TAGS, Document, Job, WebhookAuth
 from engine.model.jobs.target_document import auth_document
 from engine.model.jobs.upgrade_fields import without_upgrade_values
@@ -49,6 +51,7 @@ from engine.model.templates.template_document import (
     sample_values,
     validate_template_values,
 )
+from engine.model.validation.texts import map_texts
 
 if TYPE_CHECKING:
     from app.features.templates.schemas import TemplateChange
@@ -333,7 +336,7 @@ def _normalized_document(
 
 def _unredacted_document(job: Job, document: Document) -> Document:
     """Return a job's comparable fields, with its secrets unredacted."""
-    document = without_upgrade_values(document, job.spec)
+    document = without_upgrade_values(with_passwords(document, job.spec), job.spec)
     fields = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
     if isinstance(fields.get("webhook"), Mapping):
         fields["webhook"] = fields["webhook"] | unredacted_webhook(job.spec.webhook)
@@ -444,6 +447,8 @@ def _redacted_value(path: str, value: Any, secrets: tuple[str, ...]) -> Any:
         return None
     if path in ("webhook", "webhook.headers") and isinstance(value, Mapping):
         return {key: _redacted_value(f"{path}.{key}", item, secrets) for key, item in value.items()}
+    if path.startswith("dispatch"):
+        value = map_texts(value, lambda _, text: hide_passwords(text), "")
     if path == "webhook.url" and isinstance(value, str):
         value = redacted_url(value)
     elif path.startswith("webhook.headers.") and value:

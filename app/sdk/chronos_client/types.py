@@ -2348,6 +2348,14 @@ class Command(TypedDict):
     """The maximum number of processes and threads in a sandboxed command."""
 
 
+class CommandPassword(TypedDict):
+    """A password in a command. Its owner must move it, because that changes the command."""
+
+    job: str
+    field: str
+    hint: str
+
+
 class CommandPatch(TypedDict):
     """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
@@ -6771,6 +6779,7 @@ class MovedSecretList(TypedDict):
 
     moved: list[MovedSecret]
     more: bool
+    in_commands: list[CommandPassword]
 
 
 class Mqtt(TypedDict):

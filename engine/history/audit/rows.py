@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any, Final
 
@@ -12,6 +12,7 @@ from msgspec import structs
 from engine.core.clock import rfc3339
 from engine.model.credentials.redaction import HIDDEN, redacted_body
 from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job, unsaved_job
 from engine.model.resource import Resource
 from engine.model.runs.public_request import redacted_options
@@ -68,7 +69,9 @@ def changes_of(committed: Committed) -> list[Change]:
             omitted += 1
             continue
         try:
-            changes += _changes(event)
+            changes += _changes(
+                event, _hidden_document if committed.hides_passwords else _former_document
+            )
         except Exception:  # a bug in describing a change must not stop the history
             changes.append({"of": "", "field": "unknown", "before": None, "after": None})
     if omitted or len(changes) > CHANGES_MAX:
@@ -80,12 +83,14 @@ def changes_of(committed: Committed) -> list[Change]:
     return changes
 
 
-def _changes(event: Event) -> Iterator[Change]:
+def _changes(event: Event, document_of: Callable[[Job], Document]) -> Iterator[Change]:
     if isinstance(event, JobCreated):
-        yield from _field_differences(_name(event.job), {}, _non_default_fields(event.job))
+        yield from _field_differences(
+            _name(event.job), {}, _non_default_fields(document_of(event.job))
+        )
     elif isinstance(event, JobUpdated):
-        before = _document(event.before) if event.before else {}
-        differences = [*_field_differences(_name(event.job), before, _document(event.job))]
+        before = document_of(event.before) if event.before else {}
+        differences = [*_field_differences(_name(event.job), before, document_of(event.job))]
         spec = event.job.spec
         # The documents are redacted, so they are equal if only a secret has changed.
         is_hidden = (
@@ -99,7 +104,9 @@ def _changes(event: Event) -> Iterator[Change]:
         now = event.job.enabled
         yield {"of": _name(event.job), "field": "enabled", "before": not now, "after": now}
     elif isinstance(event, JobDeleted):
-        yield from _field_differences(_name(event.job), _non_default_fields(event.job), {})
+        yield from _field_differences(
+            _name(event.job), _non_default_fields(document_of(event.job)), {}
+        )
     elif isinstance(event, ResourceSaved):
         yield from _resource_changes(event.before, event.resource)
     elif isinstance(event, ResourceDeleted):
@@ -132,21 +139,25 @@ def _step_marks(event: StepSettled | FlowPrepared) -> Iterator[Change]:
             yield {"of": f"step {node}", "field": field, "before": None, "after": mark.note}
 
 
-def _non_default_fields(job: Job) -> Document:
+def _non_default_fields(job: Document) -> Document:
     """Return the fields of a job's document that differ from their defaults."""
-    return {
-        name: value
-        for name, value in _flatten(_document(job))
-        if value != _default_fields().get(name)
-    }
+    return {name: value for name, value in _flatten(job) if value != _default_fields().get(name)}
 
 
-def _document(job: Job) -> Document:
+def _hidden_document(job: Job) -> Document:
+    return _redacted_document(job, job_document(job))
+
+
+def _former_document(job: Job) -> Document:
+    """Return a job's document as log levels below 8 record it, since their records are signed."""
+    return _redacted_document(job, with_passwords(job_document(job), job.spec))
+
+
+def _redacted_document(job: Job, document: Document) -> Document:
     """Return a job's document with secrets in its body and target options redacted.
 
     The document used for editing has the body as it was written.
     """
-    document = job_document(job)
     if webhook := document.get("webhook"):
         document["webhook"] = webhook | {"body": redacted_body(webhook["body"])}
     elif job.spec.target:
@@ -161,7 +172,7 @@ def _default_fields() -> Document:
     """Return the fields of a minimal job, which are all at their default values."""
     spec, _ = parse_job({"name": "x", "schedule": "@daily", "webhook": {"url": "http://-"}})
     job = unsaved_job(structs.replace(spec, name="", schedule=""), enabled=False)
-    return dict(_flatten(_document(job)))
+    return dict(_flatten(_hidden_document(job)))
 
 
 def _resource_changes(before: Resource | None, after: Resource | None) -> Iterator[Change]:

@@ -19,8 +19,10 @@ from engine.core.errors import CorruptData, Incompatible
 from engine.core.quarantine import quarantine_files
 from engine.history.storage.memory_limits import HISTORY_MB, memory_limit
 from engine.history.storage.sqlfiles import migrations
+from engine.history.storage.stored_passwords import hide_stored_passwords
 from engine.model.parameter import quote_literal
 
+PASSWORDS_MIGRATION: Final = 14
 CAUSES_MIGRATION: Final = 12
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_BYTES: Final = 32_000_000
@@ -173,6 +175,8 @@ def _migrate(connection: duckdb.DuckDBPyConnection) -> None:
                 from engine.history.storage.stored_causes import add_causes  # needed only once
 
                 add_causes(connection)
+            if number == PASSWORDS_MIGRATION and done:
+                hide_stored_passwords(connection)
             connection.execute("INSERT INTO migrations VALUES (?)", [number])
             connection.execute("COMMIT")
 

@@ -30,6 +30,7 @@ from engine.history.storage.schema import (
     WORKFLOW_RECORDS,
     Table,
 )
+from engine.history.storage.stored_passwords import hidden_config
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -192,5 +193,15 @@ def unpack(data: bytes, watermark: int) -> tuple[int, dict[str, pa.Table]]:
         index = rows.column("raft_index")
         new_rows = rows.filter(pc.greater(index, watermark))
         if new_rows.num_rows:
-            tables[name] = new_rows
+            tables[name] = _without_passwords(new_rows) if name == JOB_VERSIONS.name else new_rows
     return upto, tables
+
+
+def _without_passwords(versions: pa.Table) -> pa.Table:
+    """Hide the passwords in commands, which the peers and backups of 0.2.0 have in their rows."""
+    import pyarrow as pa
+
+    field = versions.schema.field("config")
+    configs = [hidden_config(config) for config in versions.column("config").to_pylist()]
+    position = versions.schema.get_field_index("config")
+    return versions.set_column(position, field, pa.array(configs, field.type))

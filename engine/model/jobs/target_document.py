@@ -21,6 +21,7 @@ from engine.model.credentials.redaction import (
 )
 from engine.model.credentials.references import REFERENCE, SECRETS
 from engine.model.jobs.cloudevent import validate_event_attributes
+from engine.model.jobs.hidden_commands import restored_target, without_passwords
 from engine.model.jobs.job import (
     HEARTBEAT,
     PREVIOUS_PERIODS,
@@ -108,7 +109,10 @@ def read_target(
     if kind == HEARTBEAT:
         written = _with_stored_key(written, stored)
     if kind in PROTOCOLS:
-        return nothing, None, read_options(kind, written, f"dispatch.{kind}", reader.problems)
+        target = read_options(kind, written, f"dispatch.{kind}", reader.problems)
+        if target and stored:
+            target = restored_target(target, stored.spec.target)
+        return nothing, None, target
     part = Reader(written, f"dispatch.{kind}", reader.problems)
     if kind == "report":
         return nothing, _report(part, report_kinds), None
@@ -396,7 +400,8 @@ def target_document(spec: JobSpec) -> Document:
     """Return the target section of a job's document, with secrets redacted."""
     if spec.target:
         kind = spec.target.protocol
-        return _with_redacted_key({"dispatch": {"type": kind, kind: options_document(spec.target)}})
+        document = {"dispatch": {"type": kind, kind: options_document(spec.target)}}
+        return without_passwords(_with_redacted_key(document))
     if spec.report is None:
         return {"webhook": webhook_document(spec.webhook, spec.namespace)}
     return {"dispatch": {"type": "report", "report": report_document(spec.report)}}

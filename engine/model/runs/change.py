@@ -15,7 +15,8 @@ from msgspec import structs
 from engine.core.durations import format_duration
 from engine.model.credentials.redaction import redacted_body, redacted_headers, redacted_url
 from engine.model.credentials.references import change_has_escapes
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.hidden_commands import hidden_options
+from engine.model.jobs.job import COMMAND, Document, Job
 from engine.model.runs.execution import Change
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, redacted_options
 
@@ -98,7 +99,7 @@ def change_document(change: Change | None) -> Document | None:
         return None
     document: Document = {}
     if change.options is not None:
-        options = redacted_options(change.options)
+        options = redacted_options(hidden_options(COMMAND, change.options))
         document = {name: options.pop(name) for name in HTTP_LIKE_OPTIONS if name in options}
         document |= {"options": options} if options else {}
     elif change.url is not None:

@@ -16,6 +16,7 @@ from engine.model.credentials.redaction import (
     redacted_headers,
     redacted_url,
 )
+from engine.model.jobs.hidden_commands import hidden_options
 from engine.model.jobs.job import HEARTBEAT, WORKFLOW, Document, JobSpec
 from engine.model.jobs.target_document import request_document
 from engine.model.targets import PROTOCOLS
@@ -53,7 +54,7 @@ def public_request_from_options(
         for name, value in options.items()
         if name not in (*HTTP_LIKE_OPTIONS, *SERVER_OPTIONS) and usual.get(name, _NOTHING) != value
     }
-    return document | {"options": redacted_options(non_default)}
+    return document | {"options": redacted_options(hidden_options(protocol, non_default))}
 
 
 _NOTHING: Final = object()

@@ -158,6 +158,8 @@ class Committed:
     """Additional event types that the history records because a subscription wants them."""
     records_work: bool = dataclass_field(default=True, compare=False)
     """False while nodes of earlier releases write history rows without typed outcomes."""
+    hides_passwords: bool = dataclass_field(default=True, compare=False)
+    """False while nodes of earlier releases write commands into audit records as they are."""
     event_types: frozenset[type[Event]] = dataclass_field(init=False, repr=False, compare=False)
     """The types of `events`, so that a subscriber can skip an entry without reading each event."""
 

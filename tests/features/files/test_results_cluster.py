@@ -83,7 +83,7 @@ def test_a_repair_reuses_a_step_only_if_its_files_exist(project, tmp_path):
             *("extract>load", "other>load"),
             extract=f'echo extract >> {tmp_path}/ran; echo rows > "$CHRONOS_FILES/data"',
             other=f'echo other >> {tmp_path}/ran; echo kept > "$CHRONOS_FILES/data"',
-            load=f'test -e {tmp_path}/fixed && cp $CHRONOS_UPSTREAM/extract/data $CHRONOS_FILES',
+            load=f"test -e {tmp_path}/fixed && cp $CHRONOS_UPSTREAM/extract/data $CHRONOS_FILES",
         )
     )
     assert project.run("nightly")["status"] == "failed"

@@ -209,7 +209,9 @@ def test_a_query_that_would_miss_runs_or_exceed_the_limits_is_refused(sandbox, m
     monkeypatch.setattr(tables, "find_job", lambda *_: job)
     history = SimpleNamespace(wait_for=lambda *_: True)
     view = SimpleNamespace(applied_index=0)
-    services = SimpleNamespace(team={"default"}, history=history, view=view, context=SimpleNamespace(history=None))
+    services = SimpleNamespace(
+        team={"default"}, history=history, view=view, context=SimpleNamespace(history=None)
+    )
     assert "100,000 runs" in tables.find_series(services, "sales", "t.csv").problem
 
     history.wait_for = lambda *_: False

@@ -237,6 +237,6 @@ def test_a_recovered_job_has_a_row_until_its_work_is_repaired(node: PageNode) ->
 
 
 def test_missing_backups_and_notifications_have_a_row_each(node: PageNode) -> None:
-    node.create_job("load")
+    node.create_job("load", enabled=True)
     pages = {text: page for text, page, _ in panel_links(overview(node))}
     assert (pages["Set up backups"], pages["Add a channel"]) == ("backups", "channels")

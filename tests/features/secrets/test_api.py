@@ -105,7 +105,11 @@ async def test_inline_secrets_are_extracted_from_jobs(
     values = {name: value(api_node, name) for name in job.spec.secrets}
     sent = resolve_webhook_secrets(job.spec.webhook, "default", values)
     assert sent == before.spec.webhook
-    assert (await client.post(path, json={})).json()["data"] == {"moved": [], "more": False}
+    assert (await client.post(path, json={})).json()["data"] == {
+        "moved": [],
+        "more": False,
+        "in_commands": [],
+    }
 
 
 async def test_a_referenced_secret_cannot_be_deleted(client: httpx.AsyncClient) -> None:

@@ -14,6 +14,7 @@ from engine.guard.policy.analysis import always_holds
 from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.rules import Policies, Policy, Subject, job_subject, step_subjects
 from engine.model.credentials.literal_secrets import job_literal_secrets
+from engine.model.jobs.hidden_commands import command_passwords
 from engine.model.jobs.job import COMMAND_PROTOCOLS
 from engine.model.kinds.policy import Action
 
@@ -28,10 +29,10 @@ def secrets_apart(services: Services, findings: Findings) -> None:
         findings.unknown("There are no jobs to check")
     for job in jobs_and_steps(services.view):
         with findings.checking(name := full_name(job)):
-            if job_literal_secrets(job.spec):
+            if job_literal_secrets(job.spec) or command_passwords(job.spec):
                 findings.failed("Jobs and steps that contain a credential", name)
             elif job.spec.protocol in COMMAND_PROTOCOLS:
-                findings.manual("Chronos cannot recognize credentials in command lines", name)
+                findings.manual("Chronos recognizes only the usual credentials in commands", name)
             else:
                 findings.passed("No credential was found in these jobs and steps", name)
 

@@ -39,6 +39,7 @@ from engine.guard.caller import Caller
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.adoption import Adoption, CrontabProblem, CrontabStatus
 from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job
 from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.model.kinds import KINDS
@@ -272,7 +273,8 @@ class CrontabSync:
         changes += ("enabled",) if is_returning else ()
         if not changes:
             return ()
-        updated = _with_line(job_document(job), document, is_taken_over=job.id not in status.jobs)
+        stored = with_passwords(job_document(job), job.spec)
+        updated = _with_line(stored, document, is_taken_over=job.id not in status.jobs)
         await self._gate.jobs.update(
             job.id,
             updated | {"enabled": job.enabled or is_returning},

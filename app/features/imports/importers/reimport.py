@@ -22,6 +22,7 @@ from engine.core.clock import rfc3339
 from engine.core.ids import Instant, JobId
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.document import job_document
+from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.jobs.upgrade_fields import without_upgrade_values
 
@@ -114,6 +115,7 @@ def plan_reimport(
         _without_past_start(base, now) if base else None, incoming_now, local_now
     )
     hidden = _redacted_changes(job.spec, spec, local, incoming)
+    hidden += _password_changes(job.spec, spec, local, incoming)
     if job.version == 1:
         accepted += hidden
     else:  # there is no way to know which side changed them
@@ -173,6 +175,19 @@ def _redacted_changes(
         for name in _REDACTED_FIELDS
         if getattr(local_spec.webhook, name) != getattr(incoming_spec.webhook, name)
         and local["webhook"][name] == incoming["webhook"][name]
+    )
+
+
+def _password_changes(
+    local_spec: JobSpec, incoming_spec: JobSpec, local: Document, incoming: Document
+) -> tuple[FieldChange, ...]:
+    """Return the commands that differ between two specs only in their hidden passwords."""
+    visible = {change.path for change in changes_of(local, incoming)}
+    actual = changes_of(with_passwords(local, local_spec), with_passwords(incoming, incoming_spec))
+    return tuple(
+        FieldChange(path, field_value(local, path), field_value(incoming, path))
+        for path in (change.path for change in actual)
+        if path not in visible
     )
 
 

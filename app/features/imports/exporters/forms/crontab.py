@@ -18,6 +18,7 @@ from app.features.imports.exporters.exporter import (
 from app.features.imports.exporters.times import cron_schedule_for
 from engine.core.clock import SystemClock
 from engine.model.credentials.references import REFERENCE, unescape
+from engine.model.jobs.hidden_commands import hidden_options
 from engine.model.jobs.job import Job
 from engine.model.targets import options_document
 from engine.model.targets.container import arguments_of
@@ -75,7 +76,7 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
     if target is None or target.protocol not in ("command", "ssh", "container"):
         arguments, notes = curl_arguments(job, servers)
         return "root", shlex.join(["curl", *arguments]) + " >/dev/null", notes
-    options = options_document(target)
+    options = hidden_options(target.protocol, options_document(target))
     env = options["env"]
     notes = tuple(
         f"set {name} yourself: its value is {value}"

@@ -18,6 +18,7 @@ from app.features.imports.exporters.portable_yaml import write_portable_yaml
 from app.features.imports.exporters.times import cron_schedule_for
 from engine.core.clock import SystemClock
 from engine.model.credentials.references import unescape
+from engine.model.jobs.hidden_commands import hidden_options
 from engine.model.jobs.job import Concurrency, Document, Job, MissedRunPolicy
 from engine.model.targets import options_document
 from engine.model.targets.container import arguments_of
@@ -86,7 +87,9 @@ def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...
     target, notes = job.spec.target, tuple[str, ...]()
     name = re.sub(r"[^a-z0-9-]+", "-", job.name.lower())[:_NAME_MAX].strip("-")
     about: Document = {"name": name}
-    options = options_document(target) if target is not None else {}
+    options = (
+        hidden_options(target.protocol, options_document(target)) if target is not None else {}
+    )
     if target is not None and target.protocol == "kubernetes":
         if options["cronjob"]:
             raise UnsupportedByFormat(

@@ -18,6 +18,7 @@ from app.features.imports.importers.crontab.redaction import without_secrets
 from app.features.imports.importers.importer import ORIGIN, ORIGIN_TAGS, Origin, SourceLine
 from app.features.imports.importers.merge import changes_of, with_changes
 from app.features.imports.importers.reimport import FIRST_DESCRIPTION
+from engine.model.credentials.command_passwords import hide_passwords
 from engine.model.jobs.job import Document
 from engine.model.jobs.programs import program_of
 
@@ -130,8 +131,8 @@ class JobLine:
 
     @property
     def run(self) -> str:
-        """The job's command, which unlike `text` is not redacted."""
-        return str(_command_options(self.job).get("run", "")).strip()
+        """The job's command, in which, unlike in `text`, only unmistakable passwords are hidden."""
+        return hide_passwords(str(_command_options(self.job).get("run", ""))).strip()
 
     @property
     def variables(self) -> dict[str, str]:

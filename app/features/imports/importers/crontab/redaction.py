@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from engine.model.credentials.command_passwords import hide_passwords
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_url
 
 _URL: Final = re.compile(r"\b[a-z][a-z0-9+]{1,20}://[^\s'\"<>|]+")
@@ -31,7 +32,7 @@ def without_secrets(line: str) -> str:
     >>> without_secrets("mysqldump -u shop -pHunter22 shop")
     'mysqldump -u shop -p*** shop'
     """
-    line = _URL.sub(lambda match: redacted_url(match[0]), line)
+    line = _URL.sub(lambda match: redacted_url(match[0]), hide_passwords(line))
     for password in _PASSWORDS:
         line = password.sub(rf"\1{HIDDEN}", line)
     for named in _NAMED_VALUES:

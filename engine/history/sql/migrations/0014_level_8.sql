@@ -1,0 +1,1 @@
+-- The tables and columns of log level 8. The passwords in stored commands are hidden in Python.

@@ -1,0 +1,30 @@
+"""Hides the passwords in the commands of job versions that releases up to 0.2.0 recorded."""
+
+from __future__ import annotations
+
+import duckdb
+import orjson
+
+from engine.model.jobs.hidden_commands import without_passwords
+
+_VERSIONS_WITH_COMMANDS = """
+SELECT rowid, config FROM job_versions
+WHERE regexp_matches(config::VARCHAR, '"(run|command|entrypoint|args)":')
+"""
+
+
+def hidden_config(config: str) -> str:
+    """Return the JSON of a job version without the passwords in its commands."""
+    document = orjson.loads(config)
+    hidden = without_passwords(document)
+    return config if hidden == document else orjson.dumps(hidden).decode()
+
+
+def hide_stored_passwords(db: duckdb.DuckDBPyConnection) -> None:
+    """Rewrite the versions that have a password. The jobs themselves keep theirs."""
+    changed = []
+    db.execute(_VERSIONS_WITH_COMMANDS)
+    while rows := db.fetchmany(1_000):
+        changed += [(new, row) for row, config in rows if (new := hidden_config(config)) != config]
+    if changed:
+        db.executemany("UPDATE job_versions SET config = ? WHERE rowid = ?", changed)
