@@ -134,6 +134,7 @@ monitoring/sql:
 operations/backup-and-restore:
   setup: curl -fsS -X PUT "$S3/company-backups"
   files: {"kind: connection": backup.yaml}
+  replace: {recovery-key night: recovery-key night --replace}
   before:
     cluster cold-storage take-over: |
       echo '{kind: depot, name: old, connection: s3, place: company-backups/history}' >depot.yaml

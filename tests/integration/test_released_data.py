@@ -63,9 +63,10 @@ def restored_node(folder, archive):
     release, form = release_and_form(archive)
     expected = recorded(release, "data/expected")
     data_dir = folder / "n1"
-    restore(archive, data_dir)
+    data_dir.mkdir(parents=True)
     (data_dir / "secrets.key").write_text(expected["secrets.key"])
     (data_dir / "secrets.key").chmod(0o600)
+    restore(archive, data_dir)
     config = folder / "settings.yaml"
     config.write_text(
         "{auth: {type: api_key}, analytics: {enabled: false},"

@@ -12,7 +12,12 @@ from app.features.backups.redacted_results import apply_redactions, is_redacted
 from app.features.backups.storage import Storage
 from app.features.backups.stored_results import BACKUP_FOLDER, StoredResults
 from app.features.files.copier import ContentCopier, ContentGone
-from app.features.files.references import content_in_use, files_after, require_history
+from app.features.files.references import (
+    HISTORY_WAIT_S,
+    content_in_use,
+    files_after,
+    require_history,
+)
 from app.node.context import NodeContext
 from engine.core.clock import SECOND_US
 from engine.core.english import counted
@@ -52,10 +57,16 @@ class ResultCopier:
 
     async def copy(self) -> None:
         """Upload what the backup lacks of the results so far, newest first."""
-        node, upto = self._node, self._node.view.applied_index
+        node, applied = self._node, self._node.view.applied_index
+        # A leader with a new disk has no content yet, although the other nodes may.
         if not (self._store.is_in_use or node.peers.members()):
             return
-        await asyncio.to_thread(require_history, node)
+        if self._store.is_in_use and not await asyncio.to_thread(
+            node.history.wait_for, applied, HISTORY_WAIT_S
+        ):
+            self.problem = "the backup lacks the latest files of runs: the history is behind"
+            return  # the log entries are still worth copying
+        upto = node.history.watermark
         wanted = await asyncio.to_thread(
             backed_up_content, node.view, node.history, self._copied_upto
         )

@@ -104,14 +104,14 @@ def lost(tmp_path_factory):
         )
 
 
-def run_from_manual(start, replacements):
+def run_from_manual(start, replacements, *options):
     """Run the manual's command that begins with `start`, substituting the test's paths."""
     (line,) = re.findall(rf"^{re.escape(start)} .*", MANUAL.read_text(), re.MULTILINE)
     arguments = [
         str(replacements.get(argument, argument)) for argument in shlex.split(line, comments=True)
     ]
     assert set(map(str, replacements.values())) <= set(arguments)
-    result = CliRunner().invoke(chronos, arguments[1:])
+    result = CliRunner().invoke(chronos, [*arguments[1:], *options])
     assert result.exit_code == 0, result.output
     return result.output
 
@@ -159,7 +159,7 @@ def test_a_node_restored_from_a_folder_raises_an_alarm_until_it_has_the_key(
 ):
     data_dir = tmp_path / "data"
     paths = {"/mnt/backups/chronos": lost.folder, "/var/lib/chronos": data_dir}
-    assert f"{KEYS} is missing" in run_from_manual("chronos restore /mnt/backups/chronos", paths)
+    run_from_manual("chronos restore /mnt/backups/chronos", paths, "--without-secrets")
     node = start_alone(restored, lost.nodes[0], data_dir)
 
     def key_alarms():

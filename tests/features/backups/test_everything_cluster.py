@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from tests.kit.cluster import wait_for
-from tests.kit.features.backups import back_up, wait_until_verified
+from tests.kit.features.backups import back_up, recovery_key_in, wait_until_verified
 from tests.kit.features.files import job
 from tests.kit.features.results import (
     chronos,
@@ -22,10 +22,6 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 SECRET = {"kind": "secret", "name": "token", "value": "s3cr3t-t0k3n"}
 USES_SECRET = job("login", {"run": "sh check.sh", "env": {"TOKEN": "${secret:token}"}}, code=".")
 CHECK = {"check.sh": 'test "$(echo "$TOKEN" | tr 30 eo)" = secret-token'}
-
-
-def key_in(text):
-    return re.search(r"(?:[A-Z2-7]{4}-){12}[A-Z2-7]{4}", text)[0]
 
 
 def alarm_codes(node):
@@ -63,7 +59,9 @@ def test_three_destroyed_nodes_come_back_from_the_backup_and_its_key(tmp_path, p
     allowed = {"backup_folders": [str(place)]}
     with nodes_with_commands(tmp_path / "first", 3, cluster=allowed) as nodes:
         project = start_company(nodes, tmp_path)
-        key = key_in(project.apply({"kind": "backup", "name": "night", "place": str(place)}).stderr)
+        key = recovery_key_in(
+            project.apply({"kind": "backup", "name": "night", "place": str(place)}).stderr
+        )
         assert "recovery key" not in project.apply().output
         wait_until_verified(project.node, "night")
         project.ctl("config", "secret", "rotate-key", "--yes")
@@ -101,7 +99,9 @@ def test_a_backup_without_a_recovery_key_says_so_until_it_gets_one(tmp_path, pla
 
         project.ctl("cluster", "backup", "recovery-key", "night")
         assert "--replace" in project.try_ctl("cluster", "backup", "recovery-key", "night").stderr
-        key = key_in(project.ctl("cluster", "backup", "recovery-key", "night", "--replace").stdout)
+        key = recovery_key_in(
+            project.ctl("cluster", "backup", "recovery-key", "night", "--replace").stdout
+        )
         wait_for(lambda: "recovery_key_missing" not in alarm_codes(project.node))
         back_up(nodes, "night")
 
@@ -115,7 +115,9 @@ def test_a_backup_without_a_recovery_key_says_so_until_it_gets_one(tmp_path, pla
 def test_the_archive_of_a_stopped_node_has_everything(tmp_path):
     with nodes_with_commands(tmp_path / "first", 1) as nodes:
         data_dir = start_company(nodes, tmp_path).node.data_dir
-    key = key_in(chronos("backup", tmp_path / "node.tar.gz", "--data-dir", data_dir).stdout)
+    key = recovery_key_in(
+        chronos("backup", tmp_path / "node.tar.gz", "--data-dir", data_dir).stdout
+    )
     shutil.rmtree(data_dir)
     assert "--recovery-key" in restore(tmp_path / "node.tar.gz", tmp_path).stderr
     assert restore(tmp_path / "node.tar.gz", tmp_path, "--recovery-key", key).returncode == 0

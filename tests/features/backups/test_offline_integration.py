@@ -185,7 +185,7 @@ def test_a_restore_works_inside_the_directory_which_may_be_a_mount_point(data, t
     restore(archive, volume, replace=False)
     assert volume.stat().st_ino == inode
     names = {path.name for path in volume.iterdir()}
-    assert names == {"lost+found", KEYS, "lock", "raft", "history.duckdb"}
+    assert names == {".gitignore", "lost+found", KEYS, "lock", "raft", "history.duckdb"}
 
 
 def test_an_interrupted_restore_is_refused_until_it_is_repeated(data, tmp_path, monkeypatch):
@@ -203,7 +203,7 @@ def test_an_interrupted_restore_is_refused_until_it_is_repeated(data, tmp_path, 
     assert (data / "history.duckdb").read_bytes() == b"rows" * 1000
 
 
-def test_a_backup_has_the_code_and_a_restore_keeps_the_files_of_runs(tmp_path: Path) -> None:
+def test_a_backup_has_the_code_and_the_files_of_runs(tmp_path: Path) -> None:
     data_dir, archive = tmp_path / "data", tmp_path / "node.tar.gz"
     own_files = ("raft/journal", "code/stored/a", "run-files/stored/b", "run-work/environments/c")
     for name in (*own_files, "work/a-users-notes"):
@@ -213,7 +213,7 @@ def test_a_backup_has_the_code_and_a_restore_keeps_the_files_of_runs(tmp_path: P
     (tmp_path / "elsewhere").write_text("linked")
     (data_dir / "retention.json").symlink_to(tmp_path / "elsewhere")
 
-    assert back_up(data_dir, archive, "0") == 4
+    assert back_up(data_dir, archive, "0") == 5
     restore(archive, data_dir, replace=True)
     assert (data_dir / "retention.json").read_text() == "linked"
     assert all((data_dir / name).exists() for name in ("code/stored/a", "run-files/stored/b"))

@@ -59,7 +59,7 @@ def s3_url(tmp_path, monkeypatch):
     server.stop()
 
 
-def test_inspect_a_backup_in_rclone_and_release_it(tmp_path, s3_url):
+def test_inspect_a_backup_in_rclone_and_release_it(tmp_path, s3_url, monkeypatch):
     with open_site(tmp_path) as site, target() as sink:
         live, copy = site.machine("live").init(), site.machine("copy")
         server = {"url": s3_url, "auth": "aws", "username": KEY, "password": SECRET}
@@ -68,6 +68,8 @@ def test_inspect_a_backup_in_rclone_and_release_it(tmp_path, s3_url):
         )
         backup = {"name": "night", "place": "company-backups/chronos", "connection": "s3"}
         live.request("POST", "/api/v1/backups", json=backup)
+        key = live.request("POST", "/api/v1/backups/night/-/recovery-key")["recovery_key"]
+        monkeypatch.setenv("CHRONOS_RECOVERY_KEY", key)
         start_payments(live, sink)
         wait_until_verified(live, "night")
         at = rfc3339(SystemClock().now_us())
@@ -75,11 +77,7 @@ def test_inspect_a_backup_in_rclone_and_release_it(tmp_path, s3_url):
         live.request("DELETE", "/api/v1/jobs/default%2Fpay")
         back_up(SimpleNamespace(leader=lambda: live), "night")
 
-        values = {
-            "yesterday 17:55": at,
-            "/tmp/look": copy.data_dir,
-            "/var/lib/chronos": live.data_dir,
-        }
+        values = {"yesterday 17:55": at, "/tmp/look": copy.data_dir}
         values |= {"127.0.0.1:8090": copy.http, "127.0.0.1:7090": copy.raft}
         follow("backup-and-restore", "Inspect a backup", copy, values)
         assert not job_names(live)

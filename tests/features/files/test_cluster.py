@@ -444,7 +444,9 @@ def test_a_pandas_project_and_a_notebook_run_on_empty_workers_and_after_a_restor
         wait_for(lambda: [*(tmp_path / "backups").rglob("state-*")], what="a backup")
 
     restore = ["restore", tmp_path / "backups" / "all", "--data-dir", tmp_path / "second" / "n1"]
-    subprocess.run([sys.executable, "-m", "app.cli.serve", *restore], cwd=ROOT, check=True)
+    subprocess.run(
+        [sys.executable, "-m", "app.cli.serve", *restore, "--without-secrets"], cwd=ROOT, check=True
+    )
     with nodes_with_commands(tmp_path / "second", 1, ()) as nodes, workers_of(nodes, tmp_path):
         project.node = nodes.leader()
         project.succeed("sales")

@@ -146,7 +146,7 @@ def test_a_deleted_file_says_why(project, pages, tmp_path_factory):
     (file,) = pages.client.executions.list_run_files(run["id"])["files"]
     next(tmp_path_factory.getbasetemp().glob(f"node*/**/{file['digest']}")).unlink()
     app = results_of(pages, run)
-    assert "was deleted to free disk space" in unescaped_texts(app)
+    assert "was lost or redacted" in unescaped_texts(app)
     assert not app.get("download_button")
 
 

@@ -88,7 +88,7 @@ def test_sql_reads_the_current_result_of_each_day(project, node):
     assert "2 rows, 3 columns" in project.ctl("run", "files", run["id"]).stdout
 
     (node.data_dir / "run-files" / "stored" / "default" / file["digest"]).unlink()
-    assert f"of {day(3)} has been deleted" in sql(node, by_day)
+    assert f"of {day(3)} was lost" in sql(node, by_day)
     assert sql(node, by_day.replace("GROUP", f"WHERE run_date < '{day(3)}' GROUP"))[0][1] == 10
 
     project.ctl("repair", "sales", "--date", day(3), "--mark-wrong", "--note", "late", "--yes")

@@ -16,6 +16,7 @@ from app.console.embedded import EmbeddedNode, is_healthy_node
 from app.features.setup.protocol import Token
 from tests.kit.certificates import Authority
 from tests.kit.cluster import ROOT, target, wait_for
+from tests.kit.features.backups import recovery_key_in
 from tests.kit.features.setup import shell
 from tests.kit.programs import require_program
 
@@ -128,8 +129,8 @@ def test_a_single_node_keeps_its_data_through_init_restarts_and_a_restore(site, 
 
         archive = str(first.home / "backup.tar.gz")
         assert first.run("backup", archive).wait() == 0, first.log()
-        assert new.run("restore", archive).wait() == 0, new.log()
-        shutil.copy(first.data_dir / "secrets.key", new.data_dir)
+        key = recovery_key_in(first.log())
+        assert new.run("restore", archive, "--recovery-key", key).wait() == 0, new.log()
         new.http = first.http
         new.init().log_in((first.data_dir / "admin-password").read_text().strip())
         assert new.request("GET", f"/api/v1/executions/{old_run}")

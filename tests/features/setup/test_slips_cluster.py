@@ -11,6 +11,7 @@ from app.features.setup.client import request_join
 from app.features.setup.protocol import Token
 from engine.raft.membership import read_membership, write_membership
 from tests.kit.cluster import HTTP, PATIENCE_S, target, wait_for
+from tests.kit.features.backups import recovery_key_in
 from tests.kit.machines import open_site
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -147,11 +148,11 @@ def test_an_old_node_returns_after_a_restore_on_a_new_disk(site):
     second.join(first.printed_token()).wait_until_healthy()
     wait_for(lambda: second.voters() == {"first", "second"})
     assert (second.stop(), first.stop()) == (0, 0)
-    archive, key = str(first.home / "backup.tar.gz"), first.data_dir / "secrets.key"
+    archive = str(first.home / "backup.tar.gz")
     assert first.run("backup", archive).wait() == 0
+    key = recovery_key_in(first.log())
     shutil.rmtree(first.data_dir)
-    assert first.run("restore", archive).wait() == 0
-    shutil.copy(second.data_dir / key.name, key)
+    assert first.run("restore", archive, "--recovery-key", key).wait() == 0
     first.init().wait_until_healthy()
     second.run("serve").wait_for_output("a restore or recovery has replaced")
 

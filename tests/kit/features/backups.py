@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -42,6 +43,10 @@ def wait_until_verified(node, name, before=None):
     status = wait_for(verified, what=f"the backup {name} is verified")
     assert (status["state"], status["fault"]) == ("kept", "")
     return status
+
+
+def recovery_key_in(text):
+    return re.search(r"(?:[A-Z2-7]{4}-){12}[A-Z2-7]{4}", text)[0]
 
 
 def job_names(node):
