@@ -104,6 +104,8 @@ def _fields_without_effect(document: Mapping[str, Any], spec: JobSpec) -> Iterat
     if spec.separate_streams and not any(part.runs_shell for part in spec.parts):
         reason = "separate_streams has an effect only on shell commands"
         yield Problem("separate_streams", reason, "remove it")
+    if spec.fresh and not spec.code:
+        yield Problem("fresh", "fresh has an effect only on a job with code", "remove it")
     if spec.keep_log and not any(part.hides_output for part in spec.parts):
         reason = "keep_log has an effect only with output: 0, because other logs are always stored"
         yield Problem("keep_log", reason, "remove it")

@@ -89,6 +89,8 @@ def encoded_size_max(result: AttemptResult) -> int:
     texts = len(result.response) + len(result.trace) + len(result.error)
     if result.report is not UNSET:
         texts += len(msgspec.json.encode(result.report))
+    if result.folder is not UNSET:
+        texts += len(msgspec.json.encode(result.folder))
     return 6 * (texts if result.output is UNSET else texts + len(result.output)) + 256
 
 

@@ -9,8 +9,9 @@ from __future__ import annotations
 import os
 import re
 import tarfile
+import time
 import tomllib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path, PurePosixPath
 from typing import BinaryIO, Final, NamedTuple
@@ -79,19 +80,29 @@ class CodeArchive:
             self._file.seek(member.offset + start)
             yield self._file.read(min(CHUNK_BYTES, member.size - start))
 
-    def unpack(self, folder: Path, owner: tuple[int, int] | None = None) -> None:
-        """Write the files into an empty folder that no other user can change meanwhile."""
-        for parent in sorted(_folders_of(self.members)):
+    def unpack(
+        self,
+        folder: Path,
+        owner: tuple[int, int] | None = None,
+        members: Mapping[str, Member] | None = None,
+    ) -> None:
+        """Write all or some files into an empty folder that no other user can change meanwhile."""
+        members = self.members if members is None else members
+        # Clocks tick only every few milliseconds, so the present time could hide a quick change.
+        earlier_s = time.time() - 2
+        for parent in sorted(_folders_of(members)):
             (folder / parent).mkdir()
             if owner:
                 os.chown(folder / parent, *owner)
-        for member in self.members.values():
+        for member in members.values():
             flags, mode = (
                 os.O_WRONLY | os.O_CREAT | os.O_EXCL,
                 0o755 if member.is_executable else 0o644,
             )
             with open(os.open(f"{folder}/{member.name}", flags, mode), "wb") as file:
                 file.writelines(self.chunks(member))
+                file.flush()
+                os.utime(file.fileno(), (earlier_s, earlier_s))
                 if owner:
                     os.fchown(file.fileno(), *owner)
 
@@ -101,6 +112,12 @@ def open_archive(path: Path) -> Iterator[CodeArchive]:
     """Provide the archive in a file, or raise `CorruptData` or `OSError`."""
     with path.open("rb") as file:
         yield CodeArchive(file)
+
+
+def lock_of(path: Path) -> bytes:
+    """Return the lock in the archive at a path, or nothing if its code needs no environment."""
+    with open_archive(path) as archive:
+        return archive.read(LOCK) if LOCK in archive.members else b""
 
 
 def _checked_members(file: BinaryIO) -> dict[str, Member]:

@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from enum import StrEnum
-from functools import reduce
+from functools import partial, reduce
 from pathlib import Path
 from typing import IO, Final, NamedTuple, TypeAlias
 
@@ -36,6 +36,8 @@ class Area(StrEnum):
 
     CODE = "code"
     FILES = "run-files"
+    FOLDERS = "working-folders"
+    """Has a job's ID in place of a namespace, so that its folder follows a move."""
 
 
 class ContentId(NamedTuple):
@@ -223,12 +225,13 @@ class ContentStore:
                                 yield Entry(status.st_mtime_ns // 1000, content, status.st_size)
 
     def pages(self) -> Iterator[list[Entry]]:
-        """Yield all content, oldest first."""
-        page = heapq.nsmallest(PAGE_ENTRIES, self.entries())
+        """Yield all code and files, oldest first. Working folders have their own maintenance."""
+        entries = partial(self.entries, Area.CODE, Area.FILES)
+        page = heapq.nsmallest(PAGE_ENTRIES, entries())
         while page:
             yield page
             last = page[-1]
-            page = heapq.nsmallest(PAGE_ENTRIES, (each for each in self.entries() if each > last))
+            page = heapq.nsmallest(PAGE_ENTRIES, (each for each in entries() if each > last))
 
     def used(self) -> Space:
         """Return the space that all content takes."""

@@ -61,6 +61,7 @@ _FIELD_LEVELS: Final = {
     "template_secrets": 7,
     "goals": 7,
     "compatibility": 7,
+    "fresh": 8,
 }
 """The log format level that introduced each job field. Default values need no level."""
 _LEVEL_3_WEBHOOK_FIELDS: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")

@@ -68,6 +68,7 @@ class Flow:
         stopped: the steps in which a user rejected or cancelled something, which rules out a
             retry, each with the number of its runs that failed for no other reason.
         marks: the steps that a user marked as done or skipped.
+        resumes: the run whose steps this run reuses, if any.
     """
 
     inputs: dict[str, Any] = field(default_factory=dict)
@@ -91,6 +92,7 @@ class Flow:
     marks: dict[str, StepMark] = field(default_factory=dict)
     is_draining: bool = False
     unconfirmed: str = ""
+    resumes: ExecutionId = ""
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
         """Return whether another step may read the output of the step `node`."""

@@ -160,6 +160,7 @@ class Rules:
 
         # Not released yet.
         self.hides_passwords_in_audit: Final = level >= 8
+        self.keeps_working_folders: Final = level >= 8
         self.follows_renames_in_texts: Final = level >= 8
         self.keeps_deleted_jobs: Final = level >= 8
 

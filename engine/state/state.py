@@ -52,6 +52,7 @@ from engine.state.slot_usage import SlotUsage
 from engine.state.subscriptions import Subscriptions
 from engine.state.work_ledger import WorkLedger
 from engine.state.worker_registry import Workers
+from engine.state.working_folders import JobFolder
 from engine.timing.periods import PastDating
 from engine.timing.schedule import Span
 
@@ -149,6 +150,7 @@ class State:
         records_work: whether `work` has replaced the records of earlier releases, which it does at
             the first entry of level 6. `repairs` is one of those; see `released/`.
         adoptions: the machines whose crontabs are watched, by their label `host`.
+        folders: the working folders that runs have changed, by job id.
         held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
     """
 
@@ -227,6 +229,7 @@ class State:
     work: WorkLedger = field(default_factory=WorkLedger)
     adoptions: dict[str, Adoption] = field(default_factory=dict)
     deleted_jobs: dict[JobId, KeptJob] = field(default_factory=dict)
+    folders: dict[JobId, JobFolder] = field(default_factory=dict)
     held: dict[str, int] = field(default_factory=dict, compare=False)
     held_by_run: dict[ExecutionId, tuple[str, dict[str, int]]] = field(
         default_factory=dict, compare=False

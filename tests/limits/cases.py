@@ -581,6 +581,13 @@ OTHER_TESTS = {
         ),
     ),
     **dict.fromkeys(
+        ("WORKING_FOLDER_FILES", "WORKING_FOLDER_SIZE"),
+        (
+            "engine/dispatch/commands/test_working_folder.py",
+            "test_a_folder_beyond_a_limit_fails_and_stays",
+        ),
+    ),
+    **dict.fromkeys(
         ("WATCHED_TABLES", "WATCHED_COLUMNS", "TABLE_PROFILES"),
         ("features/files/test_tables_cluster.py", "test_tables_beyond_the_limits_say_so"),
     ),

@@ -48,13 +48,13 @@ def files(
             run_id = _run_of_date(client, run, date) if date else _latest_finished_run(client, run)
         path = f"/api/v1/executions/{run_id}/files"
         if name and to is None:
-            _print(client, f"{path}/download", {"name": name})
+            print_download(client, f"{path}/download", {"name": name})
             return
         listed: types.RunFiles = client.request("GET", path)
         if to is not None:
             names = [name] if name else [file["name"] for file in listed["files"] if file["digest"]]
             for each in names:
-                _save(client.download(f"{path}/download", {"name": each}), to, each)
+                save_download(client.download(f"{path}/download", {"name": each}), to, each)
             print_notice(f"{counted(len(names), 'file')} saved in {to}")
     if to is None and (listed["files"] or output is not Output.TABLE):
         table = [
@@ -111,7 +111,7 @@ def _run_of_date(client: ApiClient, ref: str, date: str) -> str:
     return result["execution_id"]
 
 
-def _print(client: ApiClient, path: str, query: Mapping[str, Any]) -> None:
+def print_download(client: ApiClient, path: str, query: Mapping[str, Any]) -> None:
     for number, chunk in enumerate(client.download(path, query)):
         if number == 0 and b"\0" in chunk[:8_000] and sys.stdout.isatty():
             refuse("the file is not text; redirect the output to a file")
@@ -119,7 +119,7 @@ def _print(client: ApiClient, path: str, query: Mapping[str, Any]) -> None:
     sys.stdout.buffer.flush()
 
 
-def _save(chunks: Iterator[bytes], folder: Path, name: str) -> None:
+def save_download(chunks: Iterator[bytes], folder: Path, name: str) -> None:
     from engine.core.files import open_atomically
     from engine.files.names import name_problem
 
@@ -151,7 +151,7 @@ def code(
     path = f"/api/v1/jobs/{job_ref(ref)}/code"
     with connected(context) as client:
         if name:
-            _print(client, f"{path}/download", {"name": name, "version": version})
+            print_download(client, f"{path}/download", {"name": name, "version": version})
         elif diff:
             query = {"from_version": diff, "to_version": version}
             changes: types.CodeChanges = client.request("GET", f"{path}/changes", query)

@@ -37,6 +37,7 @@ CODE_COPY_S: Final = 45.0
 _REMEDIES: Final = {
     Area.CODE: "apply the job again",
     Area.FILES: "chronosctl repair JOB makes it again",
+    Area.FOLDERS: "restore a backup, or start anew with chronosctl job folder JOB --clear",
 }
 _Download: TypeAlias = Callable[[ContentId, Path], Awaitable[bool]]
 """Writes content to a file, or returns False if its source lacks that content."""

@@ -13,6 +13,7 @@ from msgspec import structs
 from app.features.files.copier import ContentCopier
 from app.features.files.majority import COPY_S, MajorityCopier
 from app.features.files.profiles import with_profiles
+from app.features.files.working_folders import WorkingFolders
 from app.node.context import NodeContext
 from app.sdk import SDK_FOLDER
 from engine.core.errors import ChronosError, NotReady
@@ -22,8 +23,10 @@ from engine.dispatch.commands.workspace import Workspaces, unavailable
 from engine.dispatch.dispatcher import Request
 from engine.files.names import name_problem, printable
 from engine.files.store import Area, ContentId
+from engine.model.jobs.code import DIGEST
 from engine.model.runs.report import StoredFile
 from engine.model.runs.tables import table_format
+from engine.model.runs.working_folder import Commits, FolderChanges
 
 HISTORY_WAIT_S: Final = 8.0
 NOT_UPGRADED: Final = "no files are stored until all nodes are upgraded"
@@ -42,6 +45,7 @@ class NodeFiles:
         self._node = node
         self._store = node.dispatch.contents
         self._copier = node.get(ContentCopier)
+        self._folders = node.get(WorkingFolders)
 
     def workspaces(self) -> Workspaces:
         workspaces = Workspaces(WorkArea(self._node.data_dir), self, self.sdk)
@@ -74,8 +78,20 @@ class NodeFiles:
         await keyring.ready()
         return keyring.decrypt(sealed, f"the files of {work_name}")
 
-    def save(self, order: Order, chunks: Iterable[bytes]) -> str:
-        return self._store.add(Area.FILES, order.namespace, chunks).digest
+    def save(self, order: Order, area: Area, chunks: Iterable[bytes]) -> str:
+        return self._store.add(area, order.owner_in(area), chunks).digest
+
+    def folder_of(self, request: Request) -> Commits | None:
+        view = self._node.view
+        is_kept = request.job.spec.keeps_folder and view.rules().keeps_working_folders
+        return view.commits_for(request.execution) if is_kept else None
+
+    async def folder_content_path(self, order: Order, digest: str) -> Path:
+        return await self._folders.path(order.owner_in(Area.FOLDERS), digest)
+
+    async def copy_folder_content(self, order: Order, digest: str, target: Path) -> None:
+        path = await self.folder_content_path(order, digest)
+        await asyncio.to_thread(shutil.copyfile, path, target)
 
     async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
         if not (request.execution.part or request.job.spec.depends_on):
@@ -96,14 +112,39 @@ class NodeFiles:
         namespace = order.namespace
         report = ran.report.with_files(_checked(namespace, file) for file in ran.report.files)
         ran = structs.replace(ran, report=report)
+        stored = (file for file in report.files if file.digest)
+        sizes: dict[ContentId, int | None] = {
+            ContentId(Area.FILES, namespace, file.digest): file.size_bytes for file in stored
+        }
+        changes, ran = ran.folder, structs.replace(ran, folder=None)
         try:
+            if changes:
+                changes, contents = await self._with_merged(order, changes)
+                sizes |= dict.fromkeys(contents)
             # If the attempt has failed already, its worker need not wait for the nodes again.
-            await self.secure(contents_of(order, ran), 1.0 if ran.storage_error else COPY_S)
+            await self.secure(sizes, 1.0 if ran.storage_error else COPY_S)
         except ChronosError as error:
             ran = ran if ran.storage_error else ran.unstored(str(error))
+        else:
+            ran = structs.replace(ran, folder=changes)
         if any(table_format(file.name) for file in report.files):
             report = await asyncio.to_thread(with_profiles, self._node, namespace, report)
         return structs.replace(ran, report=report)
+
+    async def _with_merged(
+        self, order: Order, changes: FolderChanges
+    ) -> tuple[FolderChanges, set[ContentId]]:
+        """Return changes with the job's earlier commits merged, and the content of both."""
+        job_id = order.owner_in(Area.FOLDERS)
+        if not DIGEST.fullmatch(changes.layer):
+            raise ChronosError("its worker reported an invalid hash for its working folder")
+        try:
+            merged = await self._folders.merged_commits(job_id)
+            layers = [changes.layer, *([merged.layer] if merged else [])]
+            contents = await self._folders.content(job_id, layers)
+        except ChronosError as error:
+            raise unavailable("a part of its working folder", error) from error
+        return structs.replace(changes, merged=merged), contents
 
     async def secure(self, sizes: Mapping[ContentId, int | None], wait_s: float = COPY_S) -> None:
         """Wait until this node and a majority have some content, or raise `ChronosError`."""
@@ -117,12 +158,6 @@ class NodeFiles:
                 await self._node.get(MajorityCopier).spread(sorted(sizes), wait_s)
         except NotReady as error:
             raise TooFewCopies(f"its files {error}; the node {self._node.id} has them") from None
-
-
-def contents_of(order: Order, ran: Ran) -> dict[ContentId, int | None]:
-    """Return the content that an attempt has stored, with its size if that is known."""
-    stored = (file for file in ran.report.files if file.digest)
-    return {ContentId(Area.FILES, order.namespace, file.digest): file.size_bytes for file in stored}
 
 
 def _checked(namespace: str, file: StoredFile) -> StoredFile:

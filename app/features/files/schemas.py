@@ -8,6 +8,8 @@ from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 
+_Digest = Annotated[str, Field(pattern="^[0-9a-f]{64}$")]
+
 
 class ReceivedContent(ResponseModel):
     """How much of an upload a node has. The next piece starts there."""
@@ -18,7 +20,8 @@ class ReceivedContent(ResponseModel):
 class UploadedContent(ApiModel):
     """The hashes of what a worker has uploaded for an attempt."""
 
-    files: list[Annotated[str, Field(pattern="^[0-9a-f]{64}$")]]
+    files: list[_Digest] = Field([])
+    folder: list[_Digest] = Field([])
 
 
 class ContentCopies(ResponseModel):
@@ -26,6 +29,26 @@ class ContentCopies(ResponseModel):
 
     problem: str | None
     """Why it has not, which fails the attempt."""
+
+
+class FolderFile(ResponseModel):
+    """A file that a run has created or changed in its job's working folder."""
+
+    name: str
+    size_bytes: int
+    modified_at: str | None
+
+
+class WorkingFolder(ResponseModel):
+    """The files that a job's next run finds beside its code."""
+
+    files: list[FolderFile]
+
+
+class ClearedFolder(ResponseModel):
+    """The job whose working folder is now empty."""
+
+    job_id: str
 
 
 class ColumnProfile(ResponseModel):

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from typing import Final
+from typing import Annotated, Final
 
+from fastapi import Query
 from starlette.requests import Request
 from starlette.responses import Response
 
@@ -32,6 +33,7 @@ from engine.dispatch.commands.order import UpstreamFile
 from engine.dispatch.dispatcher import Request as Attempt
 from engine.files.store import Area, ContentId
 from engine.logs.store import LogId
+from engine.model.workflows.workflow import workflow_id
 
 router = ApiRouter(
     prefix="/api/v1/workers/{name}/attempts/{execution_id}/{attempt}",
@@ -40,6 +42,7 @@ router = ApiRouter(
 )
 
 REMEMBERED_ATTEMPTS: Final = 32
+InFolder = Annotated[bool, Query(description="Whether the content is part of the working folder.")]
 
 
 class _UpstreamCache:
@@ -80,16 +83,30 @@ async def _held_attempt(request: Request, worker: str, execution_id: str, number
     return attempt
 
 
+def _folder_content(attempt: Attempt, digest: str) -> ContentId:
+    if not attempt.job.spec.keeps_folder:
+        raise Refusal("NOT_FOUND", "the attempt has no working folder that lasts")
+    return ContentId(Area.FOLDERS, workflow_id(attempt.job.id), digest)
+
+
 @router.get(
     "/content/{digest}", response_class=Response, responses=DOWNLOAD | errors(400, 404, 503)
 )
 async def download_attempt_content(
-    request: Request, name: str, execution_id: str, attempt: int, digest: Digest
+    request: Request,
+    name: str,
+    execution_id: str,
+    attempt: int,
+    digest: Digest,
+    folder: InFolder = False,
 ) -> Response:
-    """Download the code or an upstream file of an attempt that a worker holds."""
+    """Download the code, an upstream file or a part of the working folder of a worker's attempt."""
     held = await _held_attempt(request, name, execution_id, attempt)
     spec = held.job.spec
-    if spec.code and spec.code.digest == digest:
+    if folder:
+        content = _folder_content(held, digest)
+        await fetch_content(node_of(request), content, None, "it")
+    elif spec.code and spec.code.digest == digest:
         content = ContentId(Area.CODE, spec.namespace, digest)
         await fetch_content(node_of(request), content, None, "it")
     elif spec.reads_upstream_files and (
@@ -111,6 +128,7 @@ async def upload_attempt_content(
     digest: Digest,
     size: Size,
     offset: Offset = 0,
+    folder: InFolder = False,
 ) -> Reply[ReceivedContent]:
     """Upload a piece of a file that an attempt has left, before reporting its result."""
     held = await _held_attempt(request, name, execution_id, attempt)
@@ -119,6 +137,8 @@ async def upload_attempt_content(
     if size > limits.RUN_FILES_SIZE.maximum:
         raise invalid("size", limits.RUN_FILES_SIZE.reason)
     content = ContentId(Area.FILES, held.job.namespace, digest)
+    if folder:
+        content = _folder_content(held, digest)
     return answer(await receive_piece(request, content, execution_id, offset, size))
 
 
@@ -130,6 +150,7 @@ async def copy_attempt_content(
     uploaded = await read_model(request, UploadedContent)
     held = await _held_attempt(request, name, execution_id, attempt)
     contents = [ContentId(Area.FILES, held.job.namespace, digest) for digest in uploaded.files]
+    contents += [_folder_content(held, digest) for digest in uploaded.folder]
     try:
         await node_of(request).get(NodeFiles).secure(dict.fromkeys(contents))
     except TooFewCopies as error:

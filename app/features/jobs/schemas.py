@@ -257,6 +257,10 @@ class JobDocument(ResponseModel):
     """The files and packages with which the job's commands run. In a file, write the path of their
     folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
+    fresh: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     keep_log: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[Annotated[list[Behavior], Field(default=[])]]

@@ -54,6 +54,7 @@ def debug_here(
             secrets=values,
             archive=archive,
             upstream=past.fetch_upstream(Path(scratch, "upstream")),
+            left_files=past.fetch_working_folder(Path(scratch, "folder")),
             results=emptied(results_root(code or Path(), to) / name / str(day)),
         )
         if (step_of := past.run.get("step_of")) and (entry := step_of.get("index")) is not None:

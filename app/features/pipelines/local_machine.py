@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import fcntl
+import hashlib
 import shutil
 import subprocess
 from collections.abc import Iterable, Mapping, Sequence
@@ -23,15 +24,24 @@ from engine.dispatch.commands.launch import Mount, Refused, host_launch, own_acc
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.shim import FIRST_FILE
 from engine.dispatch.commands.work_area import WorkArea
-from engine.dispatch.commands.workspace import Workspace, Workspaces
+from engine.dispatch.commands.workspace import CODE_VARIABLE, Workspace, Workspaces
+from engine.files.store import Area
 from engine.logs.writer import LogWriter
 from engine.model.runs.report import NO_REPORT, AttemptReport
+from engine.model.runs.working_folder import FolderChanges
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
 from engine.timing.periods import Dates
 
 _LOCAL_OPTIONS: Final = Line.model_fields.keys()
 """All but the options that choose a machine, an image, a user or a sandbox."""
+
+
+class LocalFolder(NamedTuple):
+    """The layers of earlier local steps. `store` has their content, by its hash."""
+
+    store: Path
+    layers: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,6 +54,8 @@ class LocalCommand:
         upstream: the files for `CHRONOS_UPSTREAM`, by their path there.
         results: the folder that receives the files that it leaves.
         captures_output: whether its standard output is returned instead of shown.
+        folder: the working folder that it continues, if its changes are passed on.
+        left_files: files of the cluster's working folder, by their path beside the code.
     """
 
     namespace: str
@@ -56,6 +68,8 @@ class LocalCommand:
     upstream: Mapping[str, Path] = field(default_factory=dict)
     results: Path
     captures_output: bool = False
+    folder: LocalFolder | None = None
+    left_files: Mapping[str, Path] = field(default_factory=dict)
 
 
 class LocalResult(NamedTuple):
@@ -64,6 +78,7 @@ class LocalResult(NamedTuple):
     error: str
     output: str
     report: AttemptReport
+    changes: FolderChanges | None
 
 
 def run_here(command: LocalCommand) -> LocalResult:
@@ -86,7 +101,6 @@ class _Attempt:
 
     def __init__(self, command: LocalCommand, scratch: Path):
         self._local, self._scratch = command, scratch
-        self._saved = 0
 
     async def code_archive(self, order: Order) -> Path:
         assert self._local.archive is not None
@@ -95,12 +109,20 @@ class _Attempt:
     async def copy_upstream(self, order: Order, file: UpstreamFile, target: Path) -> None:
         await asyncio.to_thread(shutil.copyfile, self._local.upstream[file.path], target)
 
-    def save(self, order: Order, chunks: Iterable[bytes]) -> str:
-        """Store a file in the scratch folder, and return its name there in place of a hash."""
-        self._saved += 1
-        with (self._scratch / str(self._saved)).open("wb") as file:
-            file.writelines(chunks)
-        return str(self._saved)
+    def _stored(self, area: Area) -> Path:
+        folder = self._local.folder
+        return folder.store if folder and area is Area.FOLDERS else self._scratch
+
+    async def copy_folder_content(self, order: Order, digest: str, target: Path) -> None:
+        await asyncio.to_thread(shutil.copyfile, self._stored(Area.FOLDERS) / digest, target)
+
+    def save(self, order: Order, area: Area, chunks: Iterable[bytes]) -> str:
+        incoming, digest = self._stored(area) / "incoming", hashlib.sha256()
+        with incoming.open("wb") as file:
+            for chunk in chunks:
+                digest.update(chunk)
+                file.write(chunk)
+        return incoming.rename(incoming.with_name(digest.hexdigest())).name
 
     async def run(self) -> LocalResult:
         order, area = _order_of(self._local), user_cache_dir() / "local-runs"
@@ -108,6 +130,11 @@ class _Attempt:
         workspace = Workspaces(WorkArea(area), self, SDK_FOLDER).create(order, own_account())
         try:
             command = await _prepared(workspace, order, area)
+            for name, source in self._local.left_files.items():
+                (target := Path(command.env[CODE_VARIABLE], name)).parent.mkdir(
+                    parents=True, exist_ok=True
+                )
+                shutil.copyfile(source, target)
             (values := self._scratch / "output").touch()
             status, output = _run_process(order, command, values)
             report = NO_REPORT.with_output_file(values.read_text("utf-8", "replace"))
@@ -120,10 +147,10 @@ class _Attempt:
                 (target := self._local.results / file.name).parent.mkdir(
                     parents=True, exist_ok=True
                 )
-                shutil.move(self._scratch / file.digest, target)
+                shutil.copyfile(self._scratch / file.digest, target)
         ending = f"signal {-status}" if status < 0 else f"exit status {status}"
         error = ran.storage_error if status in command.success_codes else ending
-        return LocalResult(error, output, ran.report)
+        return LocalResult(error, output, ran.report, ran.folder)
 
 
 def _order_of(local: LocalCommand) -> Order:
@@ -149,6 +176,7 @@ def _order_of(local: LocalCommand) -> Order:
         dates={name: value for name, value in variables.items() if name not in own},
         code="local" if local.archive else "",
         upstream=tuple(upstream),
+        folder=(local.folder.layers,) if local.folder else None,
     )
 
 

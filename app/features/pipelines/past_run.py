@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from app.cli.session import refuse
 from app.features.pipelines.expressions import evaluated_options, run_facts
+from app.sdk.chronos_client.errors import NotFound
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
 from engine.files.names import name_problem
@@ -96,6 +97,24 @@ class PastRun:
             path = f"/api/v1/executions/{file['execution_id']}/files/download"
             chunks = self._client.download(path, {"name": file["name"]})
             files[file["path"]] = _save(chunks, folder / file["path"])
+        return files
+
+    def fetch_working_folder(self, folder: Path) -> dict[str, Path]:
+        """Download the files that the run found beside its code, or else the job's present ones."""
+        if not self._config.get("code") or self._config.get("fresh"):
+            return {}
+        step_of, path = self.run.get("step_of"), f"/api/v1/jobs/{self._job_id}/folder"
+        query = {"run": step_of["run_id"] if step_of else self.run["id"], "before": True}
+        try:
+            listed: types.WorkingFolder = self._client.request("GET", path, query)
+        except NotFound:  # the run has changed nothing, or is an old one
+            query, listed = {}, self._client.request("GET", path)
+        files = {}
+        for name in (file["name"] for file in listed["files"]):
+            if problem := name_problem(name):
+                refuse(f"a file of the working folder cannot be fetched, because {problem}")
+            chunks = self._client.download(f"{path}/download", query | {"name": name})
+            files[name] = _save(chunks, folder / name)
         return files
 
 

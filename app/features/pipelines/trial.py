@@ -6,13 +6,14 @@ from collections.abc import Mapping
 from datetime import date
 from graphlib import TopologicalSorter
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from msgspec import UNSET
 
 from app.cli.session import print_warning
 from app.features.pipelines.expressions import evaluated_options, run_facts
-from app.features.pipelines.local_machine import LocalCommand, LocalResult
+from app.features.pipelines.local_machine import LocalCommand, LocalFolder, LocalResult
 from app.features.pipelines.results_folder import emptied, files_below, run_and_report
 from app.features.pipelines.trial_jobs import TrialJob
 from engine.core.errors import InvalidDocument, Problem
@@ -50,6 +51,9 @@ class JobTrial:
         self._archive, self._secrets = archive, secrets
         self._fire_us = _fire_time(job, day)
         self._variables: dict[str, Any] = {}
+        self._store: Path | None = None
+        self._layers: dict[str, list[str]] = {}
+        """The changes of each step to the working folder, whose content is in `_store`."""
         self.folder = root / job.spec.name / str(day)
         self.outputs: dict[str, str] = {}
 
@@ -67,7 +71,9 @@ class JobTrial:
             self._variables = {"run": facts | {"upstream": upstream_outputs}}
             self._variables["inputs"] = self._inputs(inputs)
             if job.graph:
-                self._run_steps(job.graph, upstream)
+                with TemporaryDirectory(prefix="chronos-") as store:
+                    self._store = Path(store) if job.spec.keeps_folder else None
+                    self._run_steps(job.graph, upstream)
             else:
                 self.outputs = self._run(job.spec, "", upstream, {}).report.outputs
         except ExpressionError as error:
@@ -128,7 +134,7 @@ class JobTrial:
         self, spec: JobSpec, path: str, upstream: Mapping[str, Path], entry: Mapping[str, Any]
     ) -> LocalResult:
         """Run the command of the job, or of the step whose results have `path`."""
-        graph = self._job.graph
+        graph, step = self._job.graph, path.partition("/")[0]
         command = LocalCommand(
             namespace=spec.namespace,
             name=spec.name,
@@ -139,11 +145,21 @@ class JobTrial:
             archive=self._archive,
             upstream=upstream,
             results=self.folder / path,
-            captures_output=graph is not None and path.partition("/")[0] in graph.read_whole,
+            captures_output=graph is not None and step in graph.read_whole,
+            folder=self._folder_before(graph, step) if graph else None,
         )
         if (result := run_and_report(command, path or spec.name)).error:
             raise CommandFailed
+        if result.changes:
+            self._layers.setdefault(step, []).append(result.changes.layer)
         return result
+
+    def _folder_before(self, graph: Graph, step: str) -> LocalFolder | None:
+        if self._store is None:
+            return None
+        earlier = graph.seen_by(step)
+        layers = (layer for name, own in self._layers.items() if name in earlier for layer in own)
+        return LocalFolder(self._store, tuple(layers))
 
 
 def _step_values(result: LocalResult) -> dict[str, Any]:

@@ -75,6 +75,7 @@ OUTDATED_VERSIONS: Final = ("", "0.1.0")
 """Worker versions that do not support the full syntax of references in job fields."""
 VERSIONS_WITHOUT_LOGS: Final = (*OUTDATED_VERSIONS, "0.1.2")
 VERSIONS_WITHOUT_FILES: Final = (*VERSIONS_WITHOUT_LOGS, "0.1.3", "0.1.4")
+VERSIONS_WITHOUT_FOLDERS: Final = (*VERSIONS_WITHOUT_FILES, "0.2.0")
 
 
 class WorkerService:
@@ -285,7 +286,11 @@ class WorkerService:
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
         )
         if job.spec.reads_upstream_files and (files := self._files()):
-            order = structs.replace(order, upstream=await files.upstream_of(request))
+            upstream, folder = await files.upstream_of(request), files.folder_of(request)
+            order = structs.replace(order, upstream=upstream, folder=folder)
+        if order.folder and worker.version in VERSIONS_WITHOUT_FOLDERS:
+            reason = f"it needs its working folder; upgrade the worker {name}"
+            raise Unsendable(reason, is_final=True)
         if execution.trigger is Trigger.SCHEDULE and (adoption := self._view.adoption_of(job)):
             is_first_attempt = execution.attempt == 1  # cron does not retry what Chronos began
             order = structs.replace(order, cron_root=adoption.root if is_first_attempt else "")

@@ -41,6 +41,14 @@ class StepChanges:
         steps = [name for name in self._graph.nodes if name not in exempt]
         self._done = [name for name in steps if work.outputs[name] and name not in work.marks]
         self.reasons = {name: reason for name in steps if (reason := self._change(name))}
+        # The state machine would repeat these in any case, so a user cannot accept them.
+        self._outdated = [
+            name
+            for name in values.with_outdated_folder
+            if work.outputs[name] and name not in work.marks
+        ]
+        for name in self._outdated:
+            self.reasons.setdefault(name, "another run has changed the working folder since")
         self.relisted = [
             name
             for name in filter(work.is_complete, self._done)
@@ -100,7 +108,7 @@ class StepChanges:
             }
             affected |= self._readers_of(affected, nodes)
         decisions = [name for name in affected if nodes[name].type in ("condition", "approval")]
-        repeats = repeats_of(changed=decisions)
+        repeats = repeats_of(changed=[*decisions, *self._outdated])
         return repeats._replace(steps=repeats.steps | computed_steps(self._graph, affected))
 
     def reuse_warnings(self, repeats: Repeats) -> list[str]:

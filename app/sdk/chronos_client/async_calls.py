@@ -2523,6 +2523,31 @@ class AsyncJobs(AsyncAsking):
             "executions",
         )
 
+    async def read_working_folder(
+        self, ref: str, *, run: str | None = None, before: bool | None = None
+    ) -> types.WorkingFolder:
+        """List the files that runs have created or changed in a job's working folder.
+
+        Args:
+            run: One of the job's latest failed runs, instead of its latest success.
+            before: With `run`, leave out the changes of the attempts that failed.
+        """
+        result: types.WorkingFolder = await self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/folder", {"run": run, "before": before}
+        )
+        return result
+
+    async def clear_working_folder(
+        self, ref: str, *, idempotency_key: str | None = None
+    ) -> types.ClearedFolder:
+        """Delete what runs have left in a job's working folder. Its next run starts with its
+        code.
+        """
+        result: types.ClearedFolder = await self._asks(
+            "DELETE", f"/api/v1/jobs/{job_ref(ref)}/folder", key=idempotency_key
+        )
+        return result
+
     async def forecast(self, ref: str, *, horizon: str | None = None) -> types.JobForecast:
         """Forecast a job's hourly load and the duration of its upcoming runs, in milliseconds.
 

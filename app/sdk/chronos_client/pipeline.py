@@ -88,6 +88,8 @@ class PipelineOptions(CommandOptions, total=False):
     timeout: str
     code: str
     """The folder that is packed, relative to this file. By default, the file's own."""
+    fresh: bool
+    """Whether each step starts with nothing but the code, instead of what earlier ones left."""
     fields: Mapping[str, Any]
     """Any other fields of a workflow's document, such as `calendar`."""
 

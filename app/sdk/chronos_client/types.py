@@ -1966,6 +1966,12 @@ class ClaimedEffect(TypedDict):
     """The number of separate occasions on which it was seen. One outage counts once."""
 
 
+class ClearedFolder(TypedDict):
+    """The job whose working folder is now empty."""
+
+    job_id: str
+
+
 class ClockChange(TypedDict):
     """The next daylight saving time change in a job's time zone, and its effect on the job.
 
@@ -3488,6 +3494,10 @@ class EditedJob(TypedDict):
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -4364,6 +4374,14 @@ class FleetCluster(TypedDict):
     """Jobs that are failing on the cluster, worst first."""
 
 
+class FolderFile(TypedDict):
+    """A file that a run has created or changed in its job's working folder."""
+
+    name: str
+    size_bytes: int
+    modified_at: str | None
+
+
 class ForecastAccuracy(TypedDict):
     """Past forecasts compared with what happened.
 
@@ -5124,6 +5142,10 @@ class Job(TypedDict):
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -5351,6 +5373,10 @@ class JobDocument(TypedDict):
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -5446,6 +5472,7 @@ class JobDocumentPatch(TypedDict):
     template: NotRequired[str | None]
     values: NotRequired[dict[str, Any] | None]
     code: NotRequired[CodeReferencePatch | None]
+    fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
     compatibility: NotRequired[
         list[
@@ -5603,6 +5630,10 @@ class JobOptions(TypedDict):
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
@@ -6313,6 +6344,10 @@ class ListedJob(TypedDict):
     code: NotRequired[CodeReference]
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
@@ -13398,6 +13433,10 @@ class Workflow(TypedDict):
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -13607,6 +13646,10 @@ class WorkflowDocument(TypedDict):
     """The files and packages with which the job's commands run. In a file, write the path of
     their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -13720,6 +13763,7 @@ class WorkflowDocumentPatch(TypedDict):
     template: NotRequired[str | None]
     values: NotRequired[dict[str, Any] | None]
     code: NotRequired[CodeReferencePatch | None]
+    fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
     compatibility: NotRequired[
         list[
@@ -13861,6 +13905,12 @@ class WorkingConnection(TypedDict):
     took_ms: float
     warning: NotRequired[str]
     """A warning, set if the login to the server could not be checked."""
+
+
+class WorkingFolder(TypedDict):
+    """The files that a job's next run finds beside its code."""
+
+    files: list[FolderFile]
 
 
 class WrittenReports(TypedDict):

@@ -12,15 +12,18 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.commands.guards import with_marked_guards
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
+from engine.files.store import Area
 from engine.logs.store import LogId
 from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.grace_period import grace_us
 from engine.model.jobs.success_condition import reads_body
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.runs.signals import killing_signal
+from engine.model.runs.working_folder import Commits, FolderChanges
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
+from engine.model.workflows.workflow import workflow_id
 
 if TYPE_CHECKING:
     from engine.logs.writer import LogWriter
@@ -60,6 +63,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     `merges_streams` sends both streams through one pipe, which keeps their exact order.
     `dates` has the variables for the run's date and period. `code` is the hash of the job's code.
     `upstream` is None unless the command reads the files of earlier work.
+    `folder` is what its working folder starts with, or None if its changes are not kept.
     `cron_root` is set for a fire time of an adopted line, to the root directory of its machine.
     `may_leave_processes` is set for a plain command, which may start a daemon as under cron.
     `is_cron_line` is set for a command with `as_cron` and without retries.
@@ -87,6 +91,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     dates: dict[str, str] = {}
     code: str = ""
     upstream: tuple[UpstreamFile, ...] | None = None
+    folder: Commits | None = None
     cron_root: str = ""
     written_command: str = ""
     may_leave_processes: bool = True
@@ -100,6 +105,10 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def log_id(self) -> LogId:
         return LogId(self.execution_id, self.attempt)
+
+    def owner_in(self, area: Area) -> str:
+        """Return the namespace under which nodes store the attempt's content of some kind."""
+        return workflow_id(self.job_id) if area is Area.FOLDERS else self.namespace
 
     @property
     def can_outlive_worker(self) -> bool:
@@ -162,6 +171,7 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
         is_left_to_cron: whether the command was not started because cron runs its line.
         step_output: the encoded standard output, if the request asked for it.
         report: the log's size, the cause of a failure, and the values in `CHRONOS_OUTPUT`.
+        folder: what the command has changed in its working folder, if anything.
         storage_error: why not all that the command has left is stored. That fails its attempt.
     """
 
@@ -181,12 +191,13 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     is_left_to_cron: bool = False
     step_output: str = ""
     report: AttemptReport = NO_REPORT
+    folder: FolderChanges | None = None
     storage_error: str = ""
 
     @property
     def has_content(self) -> bool:
         """Whether the command has left anything that the nodes must store."""
-        return bool(self.report.files)
+        return bool(self.report.files or self.folder)
 
     def unstored(self, error: str) -> Ran:
         """Return the result with a further reason why something is not stored."""

@@ -20,19 +20,22 @@ from engine.dispatch.commands.launch import Account, Mount, Refused, own_account
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.outages import despite_outages
 from engine.dispatch.commands.work_area import WorkArea, hand_over, place_of, remove_tree
-from engine.files.code_archive import import_folders
+from engine.files.code_archive import import_folders, lock_of, open_archive
 from engine.files.names import name_problem
-from engine.files.store import SaveContent
+from engine.files.store import Area, SaveContent
 from engine.logs.writer import LogWriter
 from engine.model.jobs.code import notebook_of
 from engine.model.jobs.job import UPSTREAM_VARIABLE
 from engine.model.runs.report import FILES_VARIABLE, AttemptReport
 from engine.model.runs.stack import STACK_VARIABLE, Stack
+from engine.model.runs.working_folder import Commits
 from engine.model.targets.command import Command
 
 CODE_VARIABLE: Final = "CHRONOS_CODE"
 _SECTION: Final = "runs"
 _FOLDERS: Final = {FILES_VARIABLE: "files", UPSTREAM_VARIABLE: "upstream", CODE_VARIABLE: "code"}
+_NOTES: Final = "notes"
+"""The suffix of the folder with what Chronos keeps about a working folder that lasts."""
 _NO_FOLDER: Final = "/dev/null/files"
 """Makes every write fail. With an empty variable, a script would write to the root directory."""
 
@@ -52,8 +55,11 @@ class ContentSource(Protocol):
     async def copy_upstream(self, order: Order, file: UpstreamFile, target: Path) -> None:
         """Write a file that an order needs to a new path, or raise `ChronosError`."""
 
-    def save(self, order: Order, chunks: Iterable[bytes]) -> str:
-        """Store a file of an order, and return its hash. It blocks, and raises `OSError`."""
+    async def copy_folder_content(self, order: Order, digest: str, target: Path) -> None:
+        """Write a part of an order's working folder to a path, or raise `ChronosError`."""
+
+    def save(self, order: Order, area: Area, chunks: Iterable[bytes]) -> str:
+        """Store content of an order, and return its hash. It blocks, and raises `OSError`."""
 
 
 class Prepared(NamedTuple):
@@ -86,6 +92,10 @@ class Workspace:
 
     def _folder(self, variable: str) -> Path:
         return Path(f"{self._base}.{_FOLDERS[variable]}")
+
+    @property
+    def _notes(self) -> Path:
+        return Path(f"{self._base}.{_NOTES}")
 
     def _create(self, variable: str) -> Path:
         """Create the folder that a variable names. It belongs to Chronos until it is filled."""
@@ -141,7 +151,12 @@ class Workspace:
         lock, shared = b"", list[Mount]()
         if order.code:
             archive = await patiently(partial(self._source.code_archive, order))
-            lock = await asyncio.to_thread(self._unpack, archive)
+            if order.folder is None:
+                await asyncio.to_thread(self._unpack, archive)
+            else:
+                await patiently(partial(self._fill_working_folder, archive, order.folder, log))
+            hand_over(self._folder(CODE_VARIABLE), self._account)
+            lock = await asyncio.to_thread(lock_of, archive)
         if lock:
             environment = await patiently(
                 lambda: self._environments.provide(
@@ -166,15 +181,24 @@ class Workspace:
         for path in (*folder.rglob("*"), folder):
             hand_over(path, self._account)
 
-    def _unpack(self, path: Path) -> bytes:
-        """Unpack the code, and return its lock, or nothing if it needs no environment."""
-        from engine.files.code_archive import LOCK, open_archive  # few jobs have code
-
+    def _unpack(self, path: Path) -> None:
         folder, account = self._create(CODE_VARIABLE), self._account
         with open_archive(path) as archive:
             archive.unpack(folder, (account.uid, account.gid) if account.is_other_user else None)
-            hand_over(folder, account)
-            return archive.read(LOCK) if LOCK in archive.members else b""
+
+    async def _fill_working_folder(self, archive: Path, commits: Commits, log: LogWriter) -> None:
+        from engine.dispatch.commands.working_folder import WorkingFolder  # few jobs have code
+
+        async def fetch(digest: str, target: Path) -> None:
+            try:
+                await self._source.copy_folder_content(self._order, digest, target)
+            except ChronosError as error:
+                raise unavailable("a part of its working folder", error) from error
+
+        self._notes.mkdir(mode=0o700, exist_ok=True)
+        folder = WorkingFolder(self._create(CODE_VARIABLE), self._notes)
+        for notice in await folder.fill(archive, commits, fetch, self._account):
+            log.notice(notice)
 
     def _mounts(self) -> dict[str, Mount]:
         return {
@@ -202,10 +226,15 @@ class Workspace:
             report = report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
         if report is not ran.report:
             ran = structs.replace(ran, report=report)
-        if not self._has_results():
-            return ran
-        save = partial(self._source.save, self._order) if knows_secrets else _cannot_check
-        return await asyncio.to_thread(self._with_results, ran, save)
+
+        def saver(area: Area) -> SaveContent:
+            return partial(self._source.save, self._order, area) if knows_secrets else _cannot_check
+
+        if self._has_results():
+            ran = await asyncio.to_thread(self._with_results, ran, saver(Area.FILES))
+        if self._order.folder is not None and CODE_VARIABLE in self._variables:
+            ran = await asyncio.to_thread(self._with_working_folder, ran, saver(Area.FOLDERS))
+        return ran
 
     def _has_results(self) -> bool:
         """Return whether `CHRONOS_FILES` has anything. Most commands leave nothing."""
@@ -233,6 +262,21 @@ class Workspace:
             problem = ran.report.withheld_text
         return ran.unstored(problem + self._leave(FILES_VARIABLE)) if problem else ran
 
+    def _with_working_folder(self, ran: Ran, save: SaveContent) -> Ran:
+        from engine.dispatch.commands.folder_recorder import FolderNotStored
+        from engine.dispatch.commands.working_folder import WorkingFolder
+
+        folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes)
+        try:
+            changes, warnings = folder.record(self._order.redacted_texts, save)
+        except FolderNotStored as refusal:
+            return ran.unstored(f"{refusal}{self._leave(CODE_VARIABLE)}")
+        except OSError as error:
+            problem = f"its working folder was not stored: {error.strerror}"
+            return ran.unstored(problem + self._leave(CODE_VARIABLE))
+        report = ran.report.with_warnings(*warnings) if warnings else ran.report
+        return structs.replace(ran, folder=changes, report=report)
+
     def _leave(self, variable: str) -> str:
         """Keep a folder whose files are not stored, and return the words that say where it is."""
         folder = self._folder(variable)
@@ -243,7 +287,10 @@ class Workspace:
 
     def remove_soon(self) -> None:
         """Delete the folders in the background, once the caller has recorded the result."""
-        if folders := [*map(self._folder, self._variables)]:
+        folders = [*map(self._folder, self._variables)]
+        if self._order.folder is not None:
+            folders.append(self._notes)
+        if folders:
             loop = asyncio.get_running_loop()
             loop.call_soon(loop.run_in_executor, None, _remove_all, folders)
 

@@ -40,6 +40,7 @@ from engine.model.runs.cause import cause_of_signal
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.runs.report import NO_REPORT
 from engine.model.runs.signals import killing_signal
+from engine.model.runs.working_folder import Commits
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
 from engine.model.workflows.step_output import unavailable
@@ -68,6 +69,12 @@ class ClusterFiles(ContentSource, Protocol):
 
     async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
         """Return the files of the work before an attempt, or raise `ChronosError`."""
+
+    def folder_of(self, request: Request) -> Commits | None:
+        """Return what an attempt's working folder starts with, or None if it does not last."""
+
+    async def folder_content_path(self, order: Order, digest: str) -> Path:
+        """Return the path of a part of a working folder on this node, or raise `ChronosError`."""
 
     async def publish(self, order: Order, ran: Ran) -> Ran:
         """Wait until a majority has an attempt's files, and return the result to record."""
@@ -148,7 +155,7 @@ class CommandDispatcher(AsyncDispatcher):
             except ChronosError as error:
                 log.close()
                 return Ran(began=False, error=f"the command could not be started: {error}")
-            order = structs.replace(order, upstream=upstream)
+            order = structs.replace(order, upstream=upstream, folder=self._files.folder_of(request))
         ran = await self._runner.run(order, log, lease)
         return await self._files.publish(order, ran) if self._files and ran.has_content else ran
 
@@ -207,6 +214,7 @@ def result_of_run(
         # Its exit status is 0, which would otherwise mean that nobody knows what it has done.
         is_definite=True if error and error == storage_error else UNSET,
         report=UNSET if report == NO_REPORT else report,
+        folder=ran.folder or UNSET,
     )
     if not order.captures_output:
         return result

@@ -9,7 +9,7 @@ from contextlib import AsyncExitStack
 from functools import partial
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
 from engine.core.containment import contained
@@ -158,7 +158,9 @@ async def _with_log(result: AttemptResult, reconciler: Reconciler, log: LogWrite
     report, stack = work.report if work else NO_REPORT, None
     if work and (workspace := work.workspace):
         report = workspace.added_to(report)
-        stack = workspace.results.stack if workspace.results else None
+        if workspace.results:
+            stack = workspace.results.stack
+            result = structs.replace(result, folder=workspace.results.folder or UNSET)
     report = await log.finish(report, finds_cause=is_in_log, stack=stack)
     return result if report == NO_REPORT else structs.replace(result, report=report)
 

@@ -20,6 +20,7 @@ from engine.core import limits
 from engine.dispatch.commands.output_file import READ_BYTES
 from engine.dispatch.commands.result_files import FileSaver, ResultFiles, Withheld
 from engine.dispatch.remote.start_script import FILES, OUTPUT, PROBLEM, RESULTS, STDOUT
+from engine.dispatch.remote.working_folder import ArchivedFolder
 from engine.dispatch.replies import Refusal
 from engine.files.store import CHUNK_BYTES, SaveContent
 from engine.model.runs.report import StoredFile
@@ -43,9 +44,12 @@ class Download(NamedTuple):
 
 
 async def store_results(
-    archive: AsyncGenerator[bytes, None], secrets: Sequence[str], save: SaveContent
+    archive: AsyncGenerator[bytes, None],
+    secrets: Sequence[str],
+    save: SaveContent,
+    folder: ArchivedFolder | None = None,
 ) -> Download:
-    """Store the files in an archive of the folder `RESULTS`.
+    """Store the files in an archive of the folder `RESULTS`, and pass its entries to `folder`.
 
     Raises:
         ConnectionError: the archive is incomplete, so it should be requested again.
@@ -55,7 +59,7 @@ async def store_results(
     sender.setblocking(False)
     # The reader waits for the network, so it must not take one of the loop's few threads.
     executor = ThreadPoolExecutor(1, "remote-files")
-    reading = loop.run_in_executor(executor, _ArchiveReader(secrets, save).read, receiver)
+    reading = loop.run_in_executor(executor, _ArchiveReader(secrets, save, folder).read, receiver)
     executor.shutdown(wait=False)
     try:
         with sender:
@@ -94,7 +98,8 @@ class _Source(io.RawIOBase):
 class _ArchiveReader:
     """Reads one archive in a thread of its own."""
 
-    def __init__(self, secrets: Sequence[str], save: SaveContent):
+    def __init__(self, secrets: Sequence[str], save: SaveContent, folder: ArchivedFolder | None):
+        self._folder = folder
         self._saver = FileSaver(secrets, save)
         self._files: dict[str, StoredFile] = {}
         self._texts: dict[str, bytes] = {}
@@ -119,6 +124,8 @@ class _ArchiveReader:
         elif is_file and not self._saver.is_full:
             path = member.name.removeprefix(_FILES_PREFIX)
             self._files[path] = self._file(path, member, content)
+        elif self._folder:
+            self._folder.add(member, content)
 
     def _file(self, path: str, member: tarfile.TarInfo, content: IO[bytes] | None) -> StoredFile:
         saver = self._saver

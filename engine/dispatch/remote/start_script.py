@@ -27,6 +27,8 @@ ROOT: Final = f"{WORKSPACE_MOUNT}/run"
 START, COMMAND = "start.sh", "command"
 CODE, UPSTREAM, TOOLS, SCRATCH, RESULTS = "code", "upstream", "tools", "scratch", "results"
 """The folders in `ROOT`. Only `RESULTS` is fetched."""
+LASTING_CODE: Final = f"{RESULTS}/{CODE}"
+"""Takes the place of `CODE` if the working folder's changes are kept."""
 FILES, OUTPUT, STDOUT, PROBLEM = "files", "output", "stdout", "problem"
 """The entries of `RESULTS`. `PROBLEM` exists if the command could not be started."""
 PID_FILE: Final = f"{ROOT}/{SCRATCH}/pid"
@@ -116,28 +118,31 @@ status=$?
 def start_script(
     command: Line,
     *,
-    has_code: bool,
+    code: str,
     lock: bytes,
     has_upstream: bool,
     captures_output: bool,
     stores_log: bool,
 ) -> str:
-    """Return the script for a command. It sets no variable that the command's `env` has."""
+    """Return the script for a command. It sets no variable that the command's `env` has.
+
+    `code` is the folder in `ROOT` that has the job's code, or "" if it has none.
+    """
     variables = {FILES_VARIABLE: f"{ROOT}/{RESULTS}/{FILES}"}
     variables |= {OUTPUT_VARIABLE: f"{ROOT}/{RESULTS}/{OUTPUT}"}
     variables |= {UPSTREAM_VARIABLE: f"{ROOT}/{UPSTREAM}"} if has_upstream else {}
-    variables |= {CODE_VARIABLE: f"{ROOT}/{CODE}"} if has_code else {}
-    variables |= {STACK_VARIABLE: "off"} if has_code and not stores_log else {}
+    variables |= {CODE_VARIABLE: f"{ROOT}/{code}"} if code else {}
+    variables |= {STACK_VARIABLE: "off"} if code and not stores_log else {}
     exports = [
         f"export {name}={path}\n" for name, path in variables.items() if name not in command.env
     ]
-    main = [_packages(lock)] if lock else []
-    if has_code:
+    main = [_packages(lock, code)] if lock else []
+    if code:
         # The job's own modules come before any that the image has on its path.
-        folders = [*import_folders(f"{ROOT}/{CODE}", lock), *([f"{ROOT}/{TOOLS}"] if lock else [])]
+        folders = [*import_folders(f"{ROOT}/{code}", lock), *([f"{ROOT}/{TOOLS}"] if lock else [])]
         main.append(f'export PYTHONPATH="{":".join(folders)}${{PYTHONPATH:+:$PYTHONPATH}}"\n')
     # Without a directory or code, the command starts in the image's working directory.
-    if directory := command.directory or (f"{ROOT}/{CODE}" if has_code else ""):
+    if directory := command.directory or (f"{ROOT}/{code}" if code else ""):
         problem = shlex.quote(f"the image has no directory {directory}")
         main.append(f"cd {shlex.quote(directory)} || fail {problem}\n")
     main.append(f"exec {shlex.join(interpreter_of(command) or [command.shell])} {ROOT}/{COMMAND}\n")
@@ -156,7 +161,7 @@ def command_file(command: Line, *, has_code: bool) -> str:
     return notebook_command(notebook) if notebook else command.script
 
 
-def _packages(lock: bytes) -> str:
+def _packages(lock: bytes, code: str) -> str:
     settings: Mapping[str, str] = tomllib.loads(lock.decode()).get("tool", {}).get("chronos", {})
     if not settings.get("declared"):  # the job relies on what the image has
         return _NAME_PYTHON
@@ -164,7 +169,7 @@ def _packages(lock: bytes) -> str:
     return _INSTALL.format(
         uv=shlex.quote(_uv_requirement()),
         python=shlex.join(python),
-        lock=f"{ROOT}/{CODE}/{LOCK}",
+        lock=f"{ROOT}/{code}/{LOCK}",
         outage=" | ".join(f"*{shlex.quote(phrase)}*" for phrase in OUTAGE_PHRASES),
         delay_s=_INDEX_DELAY_S,
         waits_max=round(WAIT_S_MAX / _INDEX_DELAY_S),

@@ -44,21 +44,34 @@ class Upload:
         for folder in (*reversed(path.parents), path):
             if folder not in self._folders:
                 self._folders.add(folder)
-                self._add_header(folder, tarfile.DIRTYPE, 0o777, 0)
+                self._parts.append(_encoded(self._header(folder, tarfile.DIRTYPE, 0o777)))
 
     def add_file(
-        self, name: str, content: bytes | FilePart, *, is_executable: bool = False
+        self,
+        name: str,
+        content: bytes | FilePart,
+        *,
+        is_executable: bool = False,
+        modified_s: int | None = None,
     ) -> None:
         path = PurePosixPath(name)
         size = len(content) if isinstance(content, bytes) else content.size
         self.add_folder(path.parent)
-        self._add_header(path, tarfile.REGTYPE, 0o777 if is_executable else 0o666, size)
-        self._parts += [content, bytes(-size % tarfile.BLOCKSIZE)]
+        header = self._header(path, tarfile.REGTYPE, 0o777 if is_executable else 0o666)
+        header.size, header.mtime = size, self._now_s if modified_s is None else modified_s
+        self._parts += [_encoded(header), content, bytes(-size % tarfile.BLOCKSIZE)]
 
-    def _add_header(self, path: PurePosixPath, kind: bytes, mode: int, size: int) -> None:
+    def add_link(self, name: str, target: str) -> None:
+        path = PurePosixPath(name)
+        self.add_folder(path.parent)
+        header = self._header(path, tarfile.SYMTYPE, 0o777)
+        header.linkname = target
+        self._parts.append(_encoded(header))
+
+    def _header(self, path: PurePosixPath, kind: bytes, mode: int) -> tarfile.TarInfo:
         header = tarfile.TarInfo(str(self._prefix / path))
-        header.type, header.mode, header.size, header.mtime = kind, mode, size, self._now_s
-        self._parts.append(header.tobuf(tarfile.PAX_FORMAT, "utf-8"))
+        header.type, header.mode, header.mtime = kind, mode, self._now_s
+        return header
 
     async def chunks(self) -> AsyncIterator[bytes]:
         """Yield the archive, or raise `Refusal` if the node has lost a file since it was added."""
@@ -75,6 +88,10 @@ class Upload:
                     yield bytes(pending)
                     pending.clear()
         yield bytes(pending) + _END
+
+
+def _encoded(header: tarfile.TarInfo) -> bytes:
+    return header.tobuf(tarfile.PAX_FORMAT, "utf-8")
 
 
 def _pieces(part: FilePart) -> Iterator[bytes]:

@@ -6,8 +6,8 @@ The leader copies them through its connection to the server, so the work gets no
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+from contextlib import ExitStack, asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -17,6 +17,8 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError, NotReady
+from engine.dispatch.commands.folder_recorder import FolderRecorder
+from engine.dispatch.commands.folder_start import FolderStart
 from engine.dispatch.commands.launch import Refused
 from engine.dispatch.commands.order import Ran, UpstreamFile, order_of
 from engine.dispatch.commands.output_file import with_output_file
@@ -27,11 +29,15 @@ from engine.dispatch.protocols.command import ClusterFiles
 from engine.dispatch.remote import start_script as layout
 from engine.dispatch.remote.download import store_results
 from engine.dispatch.remote.upload import FilePart, Upload
+from engine.dispatch.remote.working_folder import ArchivedFolder, add_stored
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact
-from engine.files.code_archive import LOCK, open_archive
+from engine.files.code_archive import lock_of, open_archive
+from engine.files.folder_layers import content_of, read_state
+from engine.files.store import Area
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.runs.stack import Stack
+from engine.model.runs.working_folder import FolderChanges
 from engine.model.targets.shell_command import Line
 
 PROBLEM_CHARS_MAX: Final = 500
@@ -44,6 +50,7 @@ class Results(msgspec.Struct, frozen=True, kw_only=True):
     stack: Stack | None = None
     step_output: str = ""
     problem: str = ""
+    folder: FolderChanges | None = None
     storage_error: str = ""
 
 
@@ -59,7 +66,7 @@ class RemoteWorkspace:
         if files is None:
             raise Refusal("this node does not store code and files", is_final=True)
         self._request, self._files, self._clock = request, files, clock
-        self._order = order_of(request)
+        self._order = structs.replace(order_of(request), folder=files.folder_of(request))
         self._upstream: tuple[UpstreamFile, ...] | None = None
         self.results: Results | None = None
         self.error = ""
@@ -78,6 +85,8 @@ class RemoteWorkspace:
             upstream = await self._upstream_parts()
             code = await self._files.code_archive(self._order) if self._order.code else None
             await asyncio.to_thread(self._fill, upload, code, upstream)
+            if code:
+                await self._add_code(upload, code)
         except Refused as refusal:
             raise Refusal(str(refusal), is_final=True) from None
         except NotReady as error:  # a new leader may still be catching up
@@ -101,13 +110,43 @@ class RemoteWorkspace:
                 raise unavailable(f"the upstream file {file.path}", error) from error
         return parts
 
+    @property
+    def _code_folder(self) -> str:
+        return layout.CODE if self._order.folder is None else layout.LASTING_CODE
+
+    async def _folder_content(self, digest: str) -> Path:
+        try:
+            return await self._files.folder_content_path(self._order, digest)
+        except ChronosError as error:
+            raise unavailable("a part of its working folder", error) from error
+
+    @asynccontextmanager
+    async def _folder_start(self, code: Path) -> AsyncIterator[FolderStart]:
+        async def read(digest: str) -> bytes:
+            return await asyncio.to_thread((await self._folder_content(digest)).read_bytes)
+
+        merged = await read_state(self._order.folder or (), read)
+        with ExitStack() as stack:
+            archive = await asyncio.to_thread(stack.enter_context, open_archive(code))
+            yield await asyncio.to_thread(FolderStart, archive, merged)
+
+    async def _add_code(self, upload: Upload, code: Path) -> None:
+        """Add the code, and what earlier runs have left beside it."""
+        upload.add_folder(self._code_folder)
+        async with self._folder_start(code) as start:
+            for name, size, is_executable, offset in start.code.values():
+                part = FilePart(code, size, offset)
+                upload.add_file(f"{self._code_folder}/{name}", part, is_executable=is_executable)
+            paths = {each: await self._folder_content(each) for each in content_of(start.stored)}
+            add_stored(upload, start, paths)
+
     def _fill(self, upload: Upload, code: Path | None, upstream: dict[str, FilePart]) -> None:
         for folder in (layout.UPSTREAM, layout.SCRATCH, f"{layout.RESULTS}/{layout.FILES}"):
             upload.add_folder(folder)
         upload.add_file(f"{layout.RESULTS}/{layout.OUTPUT}", b"")
         for path, part in upstream.items():
             upload.add_file(f"{layout.UPSTREAM}/{path}", part)
-        if lock := _add_code(upload, code) if code else b"":
+        if lock := lock_of(code) if code else b"":
             _add_sdk(upload, self._files.sdk)
         options = dict(self._request.options or ())
         command = Line.model_construct(
@@ -115,7 +154,7 @@ class RemoteWorkspace:
         )
         script = layout.start_script(
             command,
-            has_code=bool(code),
+            code=self._code_folder if code else "",
             lock=lock,
             has_upstream=self._upstream is not None,
             captures_output=self._order.captures_output,
@@ -128,8 +167,37 @@ class RemoteWorkspace:
 
     async def store(self, archive: AsyncGenerator[bytes, None], secrets: Sequence[str]) -> None:
         """Store the archive of the results on the nodes, and set `results`."""
-        save = partial(self._files.save, self._order)
-        stored, texts = await store_results(archive, secrets, save)
+        if self._order.folder is None:
+            results = await self._read(archive, secrets, None)
+        else:
+            results = await self._read_with_folder(archive, secrets)
+        self.results = await self._published(results)
+
+    async def _read_with_folder(
+        self, archive: AsyncGenerator[bytes, None], secrets: Sequence[str]
+    ) -> Results:
+        save = partial(self._files.save, self._order, Area.FOLDERS)
+        try:
+            code = await self._files.code_archive(self._order)
+            async with self._folder_start(code) as start:
+                folder = ArchivedFolder(start, FolderRecorder(start, secrets, save))
+                results = await self._read(archive, secrets, folder)
+                changes, warnings = await asyncio.to_thread(folder.finish)
+        except NotReady as error:  # a new leader may still be catching up
+            raise ConnectionError(str(error)) from None
+        except (ChronosError, Refused) as error:
+            raise Refusal(str(error)) from None
+        report = results.report.with_warnings(*warnings)
+        return structs.replace(results, report=report, folder=changes, storage_error=folder.problem)
+
+    async def _read(
+        self,
+        archive: AsyncGenerator[bytes, None],
+        secrets: Sequence[str],
+        folder: ArchivedFolder | None,
+    ) -> Results:
+        save = partial(self._files.save, self._order, Area.FILES)
+        stored, texts = await store_results(archive, secrets, save, folder)
         report = with_output_file(NO_REPORT, texts.get(layout.OUTPUT, b""), tuple(secrets))
         with suppress(ChronosError):  # a new leader looks them up only for these warnings
             report = with_absent_upstream(report, await self._find_upstream())
@@ -137,22 +205,24 @@ class RemoteWorkspace:
         stdout = StdoutBuffer(secret for secret in secrets if secret not in visible)
         stdout.add(texts.get(layout.STDOUT, b""))
         problem = redact(texts.get(layout.PROBLEM, b"").decode(errors="replace"), secrets)
-        results = Results(
+        return Results(
             report=report.with_files(stored.files),
             stack=stored.stack,
             step_output=stdout.step_output() if self._order.captures_output else "",
             problem=" ".join(problem.split())[:PROBLEM_CHARS_MAX],
         )
-        self.results = await self._published(results)
 
     async def _published(self, results: Results) -> Results:
         """Return results once a majority has their files, or else with the reason."""
-        ran = Ran(began=True, report=results.report, storage_error=results.storage_error)
+        ran = Ran(began=True, report=results.report, folder=results.folder)
+        ran = ran.unstored(results.storage_error)
         if not ran.has_content:
             return results
         ran = await self._files.publish(self._order, ran)
         storage_error = ran.storage_error or ran.report.withheld_text
-        return structs.replace(results, report=ran.report, storage_error=storage_error)
+        return structs.replace(
+            results, report=ran.report, folder=ran.folder, storage_error=storage_error
+        )
 
     async def receipt(self, work_name: str) -> str:
         """Return the results in a form that the server can hold, but neither read nor forge."""
@@ -193,16 +263,6 @@ class RemoteWorkspace:
             return report.with_warnings(*lost)
         merged = structs.replace(self.results.report, peak_memory_bytes=report.peak_memory_bytes)
         return merged.with_warnings(*report.warnings, *filter(None, [self.results.storage_error]))
-
-
-def _add_code(upload: Upload, path: Path) -> bytes:
-    """Add the code, and return its lock, or nothing if it has no Python."""
-    upload.add_folder(layout.CODE)
-    with open_archive(path) as archive:
-        for name, size, is_executable, offset in archive.members.values():
-            part = FilePart(path, size, offset)
-            upload.add_file(f"{layout.CODE}/{name}", part, is_executable=is_executable)
-        return archive.read(LOCK) if LOCK in archive.members else b""
 
 
 def _add_sdk(upload: Upload, sdk: Path) -> None:

@@ -190,6 +190,7 @@ def parse_job(
         keep_log=reader.flag("keep_log", False),
         follows_upstream=reader.flag("follows_upstream", False) or is_follower,
         latest_only=reader.flag("latest_only", False),
+        fresh=reader.flag("fresh", False),
         code=read_code(reader, stored.spec.code if stored else None),
     )
     if stored and stored.spec.template_secrets is not None and _is_filled_alike(spec, stored.spec):
@@ -545,6 +546,7 @@ def job_document(
         **({"inherits_covers": True} if spec.inherits_covers and spec.covers else {}),
         **({"latest_only": True} if spec.latest_only else {}),
         **({"code": code_document(spec.code)} if spec.code else {}),
+        **({"fresh": True} if spec.fresh else {}),
         **(_target_with_expressions(spec) if spec.has_expressions else target_document(spec)),
         "retry_policy": retry_policy_document(spec.retry_policy),
         "timeout": format_duration(spec.timeout_us),

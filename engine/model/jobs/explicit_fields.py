@@ -63,6 +63,7 @@ FIELDS: Final = (
     _field("covers"),
     _field("latest_only"),
     _field("code"),
+    _field("fresh"),
     _field("webhook.method"),
     _field("webhook.headers"),
     _field("webhook.body"),

@@ -291,6 +291,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         inherits_covers: whether a follower's `covers` is such a copy too.
         latest_only: whether a repair runs only the job's latest fire time.
         code: the folder in which the job's commands run.
+        fresh: whether each attempt starts with nothing but the code, and passes nothing on.
         template_secrets: the values of the job's template that its tags must not show, by
             variable. None if the request is not known to be filled in with them.
         compatibility: the behaviors of earlier releases that the job relies on, ordered by name.
@@ -348,6 +349,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     inherits_covers: bool = False
     latest_only: bool = False
     code: Code | None = None
+    fresh: bool = False
     template_secrets: dict[str, str] | None = None
     compatibility: tuple[Behavior, ...] = ()
     set_by_upgrade: tuple[str, ...] = ()
@@ -438,6 +440,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
     def has_workspace(self) -> bool:
         """Whether the job runs a command that can get code and leave files."""
         return self.protocol == COMMAND or self.runs_in_image
+
+    @property
+    def keeps_folder(self) -> bool:
+        """Whether what a run leaves beside its code is there for the next step and run."""
+        return self.code is not None and not self.fresh
 
     @property
     def reads_upstream_files(self) -> bool:

@@ -18,6 +18,7 @@ from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.context import Trigger as Trigger
 from engine.model.runs.reason import Reason
 from engine.model.runs.report import AttemptReport
+from engine.model.runs.working_folder import FolderChanges
 
 EXTERNAL_EPOCH: Final = 1 << 62
 """The epoch of attempts that run outside the nodes, which survive a change of leader."""
@@ -376,6 +377,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
         is_unsent: a former leader never sent the attempt, so any guarantee allows another.
         whole: set only until the response has been checked, so it never enters the Raft log.
         report: the log, metrics, outputs and warnings, if the attempt has any.
+        folder: what the attempt has changed in its working folder, if anything.
     """
 
     execution_id: ExecutionId
@@ -398,6 +400,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     is_unsent: bool | UnsetType = UNSET
     whole: WholeResponse | UnsetType = UNSET
     report: AttemptReport | UnsetType = UNSET
+    folder: FolderChanges | UnsetType = UNSET
 
     @property
     def may_have_error_lines(self) -> bool:

@@ -173,6 +173,13 @@ class Graph:
             waiting += new
         return reached
 
+    def seen_by(self, node: str) -> set[str]:
+        """Return the steps whose changes a step finds in its working folder.
+
+        Those are its predecessors. Entries of a fan-out that run one at a time see each other's.
+        """
+        return self.preceding(node) | ({node} if self.nodes[node].parallel == 1 else set())
+
     def following(self, nodes: Iterable[str]) -> set[str]:
         """Return the steps that are downstream of any of the given steps."""
         return self.with_descendants(
@@ -307,6 +314,7 @@ def step_job(workflow: Job, node: str) -> Job | None:
         keep_log=workflow.spec.keep_log,
         covers=workflow.spec.covers,
         code=workflow.spec.code if spec.has_workspace else None,
+        fresh=workflow.spec.fresh,
         compatibility=tuple(filter(workflow.keeps, Behavior)),
     )
     return Job(

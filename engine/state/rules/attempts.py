@@ -50,6 +50,7 @@ from engine.state.rules.endings import (
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resumes import is_stopped_by_user, retry_obstacle
+from engine.state.rules.working_folders import checked_result, record_attempt
 from engine.state.state import State
 
 LOST_ATTEMPTS_MAX = 10
@@ -219,6 +220,8 @@ def finish_attempt(
     if is_stopped and not (result.outcome is _SUCCEEDED and confirms_stop(state, execution)):
         yield from end_stopped(state, execution, result, context)
         return
+    if state.folders:
+        result = checked_result(state, execution, result)
     yield from stop_steps(state, execution, result.error, context)
     if execution.exposure is not UNSET:
         execution = attribute_to_experiment(state, execution, result)
@@ -319,10 +322,9 @@ def _in_doubt_reason(error: str) -> str:
 
 @evolves(AttemptEnded)
 def attempt_ended(state: State, event: AttemptEnded) -> None:
-    """Leave the state unchanged when an attempt ends.
-
-    The event is for the history, and the next event updates the run.
-    """
+    """Record an ended attempt's changes to its working folder. The next event updates its run."""
+    if state.folders or (event.result.folder and state.rules.keeps_working_folders):
+        record_attempt(state, event.execution, event.result)
 
 
 @evolves(RetryScheduled)

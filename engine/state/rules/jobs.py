@@ -53,6 +53,7 @@ from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resources import reject_missing_references
 from engine.state.rules.slots import reject_over_job_quota
+from engine.state.rules.working_folders import note_deletion
 from engine.state.spent import is_spent
 from engine.state.state import State, full_name
 from engine.state.timelines import note_switch
@@ -333,6 +334,8 @@ def deleted(state: State, event: JobDeleted) -> None:
     state.work.set_timeline(job.id, [])
     state.replicas.handoffs.pop(job.id, None)
     state.ran.pop(job.id, None)
+    if job.id in state.folders:
+        note_deletion(state, job.id)
     if state.canaries.pop(job.id, None):
         del state.former[job.id]
     pauses = [each for each in pauses_for(state, job.id) if each.scope.kind is ScopeKind.JOB]

@@ -90,6 +90,8 @@ def prepared(state: State, event: FlowPrepared) -> None:
     if checkpoint is None:
         return
     flow.scheduled_us = checkpoint.scheduled_us
+    if state.rules.keeps_working_folders:
+        flow.resumes = checkpoint.run
     flow.marks = {name: mark for name, mark in checkpoint.marks.items() if name in checkpoint.steps}
     flow.known_entries = dict(checkpoint.entries)
     flow.sub_runs = {name: dict(runs) for name, runs in checkpoint.sub_runs.items()}

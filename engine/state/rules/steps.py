@@ -35,6 +35,7 @@ from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult
 from engine.state.remote_attempts import may_still_run
 from engine.state.repeats import supersede_steps
 from engine.state.rules.resumes import prepare_retry, remember_for_retry
+from engine.state.rules.working_folders import continue_folder
 from engine.state.state import State
 
 FINAL: Final = frozenset(
@@ -61,6 +62,8 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
         prepare_retry(flow, graph, state.rules)
     elif execution.is_repeat and state.rules.records_repairs:
         supersede_steps(state, execution)
+    if workflow.id in state.folders and workflow.spec.keeps_folder:
+        continue_folder(state, execution, workflow, flow)
     flow.abort, flow.is_draining, flow.injected = None, False, {}
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0
     flow.left = {name: len(before) for name, before in graph.before.items()}

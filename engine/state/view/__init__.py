@@ -20,9 +20,12 @@ from engine.state.view.resources import ResourceView
 from engine.state.view.run_values import RunValueView
 from engine.state.view.security import SecurityView
 from engine.state.view.workers import WorkerView
+from engine.state.view.working_folders import WorkingFolderView
 
 
-class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, RunValueView):
+class View(
+    HealthView, ResourceView, EventView, WorkerView, SecurityView, RunValueView, WorkingFolderView
+):
     """A read-only view of this node's current state. It shares `lock` with the writer.
 
     Looking up one key, or copying a map's values, is atomic without the lock. Frequent queries rely

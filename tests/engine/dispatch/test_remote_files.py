@@ -88,7 +88,7 @@ def test_too_many_files_are_withheld_but_the_values_are_read():
     files = (entry(f"files/{number:04}") for number in range(limits.RUN_FILES.maximum + 5))
     stored, texts = download(archive(*files, entry("output", b"rows=1")), lambda _: "0" * 64)
     assert sum(bool(file.digest) for file in stored.files) == limits.RUN_FILES.maximum
-    assert stored.files[-1].problem.endswith("as do any later ones")
+    assert "as do any later ones" in stored.files[-1].problem
     assert texts == {"output": b"rows=1"}
 
 

@@ -170,7 +170,7 @@ def test_a_shell_image_gets_what_a_worker_gets(project, engine):
         echo "$CHRONOS_DATE $CHRONOS_PERIOD_END $(cat word) $KEY $(id -u)"
         echo changed > word
         cat "$CHRONOS_UPSTREAM"/*/large.bin > "$CHRONOS_FILES/copy of März.bin"
-        echo "$KEY" > "$CHRONOS_FILES/key.txt"
+        echo "$KEY" > key.txt
         echo rows=7 >> "$CHRONOS_OUTPUT"
     """
     large = os.urandom(20 << 20)
@@ -192,7 +192,7 @@ def test_a_shell_image_gets_what_a_worker_gets(project, engine):
     assert re.fullmatch(rf"{day(2)} {day(1)}T00:00:00\S* one \*\*\* 77\n", run["response"])
     assert project.files(run) == {"copy of März.bin": large}
     assert run["metrics"]["rows"] == 7
-    assert "key.txt was not stored" in run["warnings"][0]
+    assert "because of a secret in it: key.txt" in run["warnings"][0]
     assert "unchanged" in project.apply().stdout
 
 
@@ -206,6 +206,28 @@ def test_a_retry_starts_afresh_and_a_failure_keeps_its_files(project, engine):
     run = project.run(f"retry-{engine}")
     assert (run["status"], run["attempts"], run["error"]) == ("failed", 2, "exit status 3")
     assert project.files(run) == {"seen": b"new\n2\n"}
+
+
+@each_engine
+def test_the_working_folder_moves_between_a_node_and_an_image(project, engine):
+    line = (
+        "echo x >> word; mkdir -p empty v1; ln -sfn v1 latest; rm -f old; "
+        "head -c 1500000 /dev/zero >> v1/data.db; cat word; wc -c < latest/data.db; ls"
+    )
+    project.write({"word": "", "old": ""})
+    on_node = job(f"lasting-{engine}", line, code=".")
+    for number, document in enumerate([job_in(engine, "lasting", line), on_node] * 2, 1):
+        project.apply(document)
+        expected = ["x"] * number + [str(number * 1_500_000), "empty", "latest", "v1", "word"]
+        assert project.succeed(on_node["name"])["response"].split() == expected
+
+
+@each_engine
+def test_a_file_that_cannot_be_stored_fails_the_run(project, engine):
+    project.write({"word": ""})
+    project.apply(job_in(engine, "linked", 'ln -s word "$CHRONOS_FILES/result"'))
+    run = project.run(f"linked-{engine}")
+    assert (run["status"], "result was not stored" in run["error"]) == ("failed", True)
 
 
 @each_engine

@@ -33,6 +33,7 @@ COPIES_S: Final = 4000.0
 """Longer than a node waits for the copies of the others."""
 BATCH_WAIT_S: Final = 0.2
 UNUSED_CODE_US: Final = 7 * DAY_US
+_UPLOADED: Final = (Area.FILES, Area.FOLDERS)
 _REFUSED: Final = "refused"
 """Takes the place of the job's ID for unstored files, because a result does not name its job."""
 
@@ -87,8 +88,11 @@ class WorkerTransfers:
     async def copy_upstream(self, order: Order, file: UpstreamFile, target: Path) -> None:
         await self._download(order, file.digest, target)
 
-    def save(self, order: Order, chunks: Iterable[bytes]) -> str:
-        return self._store.add(Area.FILES, str(order.log_id), chunks).digest
+    async def copy_folder_content(self, order: Order, digest: str, target: Path) -> None:
+        await self._download(order, f"{digest}?folder=true", target)
+
+    def save(self, order: Order, area: Area, chunks: Iterable[bytes]) -> str:
+        return self._store.add(area, str(order.log_id), chunks).digest
 
     async def uploaded(self, results: list[FinishedCommand]) -> list[FinishedCommand]:
         """Start uploading the files of some results, and return the results that can be reported.
@@ -119,13 +123,14 @@ class WorkerTransfers:
         """Delete the files of results that the cluster has received."""
         for result in results:
             attempt = LogId(result.execution_id, result.attempt)
-            if self._uploads.pop(attempt, None):
-                self._store.delete(self._store.entries(Area.FILES, namespace=str(attempt)))
+            # An attempt whose working folder was refused may have stored a part of it.
+            if self._uploads.pop(attempt, None) or result.ran.storage_error:
+                self._store.delete(self._store.entries(*_UPLOADED, namespace=str(attempt)))
 
     def delete_abandoned(self, undelivered: Iterable[tuple[str, int]]) -> None:
         """Delete the files of all but some attempts. Call this before any command runs."""
         waiting = {str(LogId(*attempt)) for attempt in undelivered}
-        entries = self._store.entries(Area.FILES)
+        entries = self._store.entries(*_UPLOADED)
         self._store.delete([entry for entry in entries if entry.id.namespace not in waiting])
         self._store.delete_incomplete(self._clock.now_us())
 
@@ -142,8 +147,15 @@ class WorkerTransfers:
         if refused:
             where = await asyncio.to_thread(self._keep_unstored, attempt, refused)
             ran = ran.unstored(ran.report.withheld_text + where)
+        parts = [entry.id for entry in self._store.entries(Area.FOLDERS, namespace=str(attempt))]
+        try:
+            for part in parts if ran.folder else ():
+                await self._upload_content(attempt, part)
+        except (Denied, OSError) as error:
+            ran = structs.replace(ran, folder=None)
+            ran = ran.unstored(f"its working folder could not be uploaded: {error}")
         if not ran.storage_error:
-            ran = await self._copy_to_majority(attempt, ran)
+            ran = await self._copy_to_majority(attempt, ran, parts if ran.folder else [])
         return structs.replace(result, ran=ran)
 
     async def _upload_file(self, attempt: LogId, file: StoredFile) -> StoredFile:
@@ -163,6 +175,7 @@ class WorkerTransfers:
         with self._store.path(content).open("rb") as source:
             size, offset = os.fstat(source.fileno()).st_size, 0
             url = f"{self._path(attempt)}/content/{content.digest}?size={size}"
+            url += "&folder=true" if content.area is Area.FOLDERS else ""
             while True:
                 piece = await asyncio.to_thread(os.pread, source.fileno(), PIECE_BYTES, offset)
                 response = await self._link.call(
@@ -171,9 +184,12 @@ class WorkerTransfers:
                 if (offset := response["received_bytes"]) >= size:
                     return
 
-    async def _copy_to_majority(self, attempt: LogId, ran: Ran) -> Ran:
+    async def _copy_to_majority(self, attempt: LogId, ran: Ran, folder: list[ContentId]) -> Ran:
         """Wait for the nodes here, because a report that waits would hold up other results."""
-        wanted = {"files": [file.digest for file in ran.report.files if file.digest]}
+        wanted = {
+            "files": [file.digest for file in ran.report.files if file.digest],
+            "folder": [part.digest for part in folder],
+        }
         try:
             path = f"{self._path(attempt)}/copies"
             response = await self._link.call("POST", path, wanted, dict, patience_s=COPIES_S)

@@ -1,0 +1,132 @@
+"""Routes that list, download and clear a job's working folder."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.requests import Request
+from starlette.responses import Response, StreamingResponse
+
+from app.api.deps import Key, actor_of, confirm_read, node_of, services_of
+from app.api.envelope import errors
+from app.api.job_lookup import find_job
+from app.api.problems import Refusal, Reply, answer, not_found
+from app.api.routing import ApiRouter, check, needs
+from app.features.executions.queries import find_execution
+from app.features.files.copier import ContentGone
+from app.features.files.schemas import ClearedFolder, FolderFile, WorkingFolder
+from app.features.files.transfers import BINARY, DOWNLOAD, DOWNLOAD_HEADERS
+from app.features.files.working_folders import WorkingFolders
+from app.writes.gate import Gate
+from engine.core.clock import rfc3339
+from engine.core.ids import JobId
+from engine.files.folder_layers import Entry, Kind, Layer
+from engine.files.store import CHUNK_BYTES
+from engine.model.jobs.job import Job
+from engine.state.messages.working_folders import ClearWorkingFolder
+from engine.state.working_folders import FAILED_RUNS_MAX
+
+router = ApiRouter(prefix="/api/v1/jobs", needs="execution:read", tags=["jobs"])
+
+FailedRun = Annotated[
+    str, Query(description="One of the job's latest failed runs, instead of its latest success.")
+]
+Before = Annotated[
+    bool, Query(description="With `run`, leave out the changes of the attempts that failed.")
+]
+_READ = [Depends(confirm_read)]
+
+
+class FolderWrites:
+    """Write operations on working folders."""
+
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+
+    async def clear(self, job_id: JobId, *, actor: str, request_id: str) -> None:
+        await self._proposer.propose(ClearWorkingFolder(id=job_id), actor, request_id)
+
+
+def _job(request: Request, ref: str) -> Job:
+    job = find_job(services_of(request), ref)
+    check(request, "execution:read", job.namespace)
+    return job
+
+
+async def _entries(request: Request, job: Job, run: str, *, before: bool) -> Layer:
+    node = node_of(request)
+    commits = node.view.folder_commits(job.id)
+    if run:
+        await find_execution(services_of(request), run)  # it may have run in another namespace
+        failed = node.view.failed_run_commits(job.id, run, with_failures=not before)
+        if failed is None:
+            hint = f"only those of a job's {FAILED_RUNS_MAX} latest failed runs are"
+            raise Refusal("NOT_FOUND", f"no changes of the run {run} are retained; {hint}")
+        commits = failed
+    try:
+        return (await node.get(WorkingFolders).state(job.id, commits)).entries
+    except ContentGone as error:
+        raise Refusal("NOT_FOUND", f"the working folder is lost: {error}") from None
+
+
+@router.get("/{ref:jobref}/folder", responses=errors(400, 404, 503), dependencies=_READ)
+async def read_working_folder(
+    request: Request, ref: str, run: FailedRun = "", before: Before = False
+) -> Reply[WorkingFolder]:
+    """List the files that runs have created or changed in a job's working folder."""
+    entries = await _entries(request, _job(request, ref), run, before=before)
+    files: list[FolderFile] = [
+        {"name": name, "size_bytes": entry.size, "modified_at": rfc3339(entry.modified_ns // 1000)}
+        for name, entry in sorted(entries.items())
+        if entry.kind is Kind.FILE
+    ]
+    return answer({"files": files})
+
+
+@router.get(
+    "/{ref:jobref}/folder/download",
+    response_class=Response,
+    responses=DOWNLOAD | errors(400, 404, 503),
+    dependencies=_READ,
+)
+async def download_folder_file(
+    request: Request,
+    ref: str,
+    name: Annotated[str, Query(description="The file's name, as it is listed.")],
+    run: FailedRun = "",
+    before: Before = False,
+) -> Response:
+    """Download a file of a job's working folder."""
+    job = _job(request, ref)
+    entry = (await _entries(request, job, run, before=before)).get(name)
+    if entry is None or entry.kind is not Kind.FILE:
+        raise not_found("file", name, "list the working folder to see its files")
+    headers = {"Content-Disposition": "attachment", "Content-Length": str(entry.size)}
+    chunks: Iterator[bytes] = iter(())
+    if entry.content:
+        try:
+            path = await node_of(request).get(WorkingFolders).path(job.id, entry.content)
+        except ContentGone as error:
+            raise Refusal("NOT_FOUND", f"the file {name} is lost: {error}") from None
+        chunks = _chunks(path, entry)
+    return StreamingResponse(chunks, media_type=BINARY, headers=DOWNLOAD_HEADERS | headers)
+
+
+def _chunks(path: Path, entry: Entry) -> Iterator[bytes]:
+    with path.open("rb") as file:
+        file.seek(entry.offset)
+        for start in range(0, entry.size, CHUNK_BYTES):
+            yield file.read(min(CHUNK_BYTES, entry.size - start))
+
+
+@router.delete("/{ref:jobref}/folder", responses=errors(400, 404, 409, 503))
+@needs("job:delete")
+async def clear_working_folder(request: Request, ref: str, key: Key) -> Reply[ClearedFolder]:
+    """Delete what runs have left in a job's working folder. Its next run starts with its code."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    await services.gate.writer(FolderWrites).clear(job.id, actor=actor_of(request), request_id=key)
+    return answer({"job_id": job.id})

@@ -1,0 +1,110 @@
+"""A node's access to the stored working folders of jobs."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Iterable
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+from typing import Final
+
+import structlog
+
+from app.features.files.copier import ContentCopier
+from app.node.context import NodeContext
+from engine.core.errors import ChronosError
+from engine.core.ids import JobId
+from engine.files.folder_layers import (
+    PACK_BYTES,
+    Layer,
+    Merged,
+    Packer,
+    as_first_layer,
+    content_of,
+    decode_layer,
+    encode_layer,
+    read_state,
+)
+from engine.files.store import Area, ContentId
+from engine.model.runs.working_folder import Commits, MergedCommits
+
+log = structlog.get_logger(__name__)
+
+SPARE_PACKS: Final = 8
+"""How many more packs than necessary a folder may have, each of which costs every run a request."""
+
+
+class WorkingFolders:
+    """Reads layers, and merges them. Its coroutines raise `ChronosError` if content is missing."""
+
+    def __init__(self, node: NodeContext):
+        self._node = node
+        self._store = node.dispatch.contents
+        self._copier = node.get(ContentCopier)
+
+    async def path(self, job_id: JobId, digest: str) -> Path:
+        """Return the path of a layer, a pack or a file, once this node has it."""
+        content = ContentId(Area.FOLDERS, job_id, digest)
+        await self._copier.fetch(content)
+        return self._store.path(content)
+
+    async def state(self, job_id: JobId, commits: Commits) -> Merged:
+        async def read(digest: str) -> bytes:
+            return await asyncio.to_thread((await self.path(job_id, digest)).read_bytes)
+
+        return await read_state(commits, read)
+
+    async def content(self, job_id: JobId, layers: Collection[str]) -> set[ContentId]:
+        """Return some layers with all content that they refer to."""
+        digests = set(layers)
+        for layer in layers:
+            digests |= await asyncio.to_thread(_content_in, await self.path(job_id, layer))
+        return {ContentId(Area.FOLDERS, job_id, digest) for digest in digests}
+
+    async def retained(self) -> dict[JobId, set[ContentId] | None]:
+        """Return the content that each job's folder needs, or None if a layer cannot be read."""
+        retained = dict[JobId, set[ContentId] | None]()
+        for job_id, layers in self._node.view.retained_layers().items():
+            retained[job_id] = None
+            try:
+                retained[job_id] = await self.content(job_id, layers)
+            except (ChronosError, OSError) as error:
+                log.warning("a working folder cannot be read", job=job_id, reason=str(error))
+        return retained
+
+    async def merged_commits(self, job_id: JobId) -> MergedCommits | None:
+        """Store a job's commits as one layer, so that their number does not grow with its runs."""
+        commits = self._node.view.folder_commits(job_id)
+        if sum(map(len, commits)) <= 1:
+            return None
+        layer = as_first_layer((await self.state(job_id, commits)).entries)
+        packs = {entry.pack for entry in layer.values() if entry.pack and entry.size}
+        paths = {pack: await self.path(job_id, pack) for pack in packs}
+        with suppress(OSError):  # on a full disk, the layers stay as they are
+            digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths)
+            return MergedCommits(commits=commits, layer=digest)
+        return None
+
+    def _store_merged(self, job_id: JobId, layer: Layer, packs: dict[str, Path]) -> str:
+        def save(chunks: Iterable[bytes]) -> str:
+            return self._store.add(Area.FOLDERS, job_id, chunks).digest
+
+        packed = {path: entry for path, entry in layer.items() if entry.pack and entry.size}
+        used_bytes = sum(entry.size for entry in packed.values())
+        unused_bytes = sum(path.stat().st_size for path in packs.values()) - used_bytes
+        is_scattered = len(packs) > SPARE_PACKS + used_bytes // PACK_BYTES
+        if is_scattered or unused_bytes > max(used_bytes, PACK_BYTES):
+            packer = Packer(layer, save)
+            for path, entry in sorted(packed.items()):
+                with packs[entry.pack].open("rb") as pack:
+                    pack.seek(entry.offset)
+                    packer.add(path, pack.read(entry.size))
+            packer.flush()
+        return save([encode_layer(layer)])
+
+
+@lru_cache(4_096)
+def _content_in(layer: Path) -> frozenset[str]:
+    """Return the content to which a stored layer refers. A layer never changes."""
+    return frozenset(content_of(decode_layer(layer.read_bytes())))

@@ -1,0 +1,96 @@
+"""Decides what an attempt's working folder starts with: its code, and earlier runs' changes."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator
+
+from engine.core.english import abridged_list
+from engine.dispatch.commands.launch import Refused
+from engine.files.code_archive import CodeArchive, Member
+from engine.files.folder_contents import folders_above, is_database
+from engine.files.folder_layers import Entry, Kind, Layer, Merged
+
+NAMES_SHOWN = 3
+
+
+class FolderStart:
+    """The files with which an attempt starts. Its methods block.
+
+    A run's change hides the code's file of that name, until a person deploys another such file.
+
+    Attributes:
+        entries: the merged layers, including the entries that are not applied.
+        code: the files that come from the code.
+        stored: the files, links and empty folders that come from the layers.
+
+    Raises:
+        Refused: the code would replace a database that runs have changed.
+    """
+
+    def __init__(self, archive: CodeArchive, merged: Merged):
+        self._archive = archive
+        self._contested = merged.contested
+        self.entries = merged.entries
+        code_folders = {folder for path in archive.members for folder in folders_above(path)}
+        self._superseded = [
+            path
+            for path, entry in self.entries.items()
+            if self._is_superseded(path, entry, code_folders)
+        ]
+        applied = self.entries.keys() - self._superseded
+        self.code: dict[str, Member] = {
+            path: member for path, member in archive.members.items() if path not in applied
+        }
+        self.stored: Layer = {
+            path: entry
+            for path, entry in self.entries.items()
+            if path in applied and entry.kind is not Kind.DELETED
+        }
+        self._check()
+
+    def _is_superseded(self, path: str, entry: Entry, code_folders: set[str]) -> bool:
+        """Return whether the code has something at a path that it did not have at the change."""
+        if path in self._archive.members:
+            return self.code_digest(path) != entry.code_digest
+        is_leaf = entry.kind in (Kind.FILE, Kind.LINK)
+        return is_leaf and path in code_folders and not self._has_deleted_below(path)
+
+    def _has_deleted_below(self, folder: str) -> bool:
+        below = (path for path in self._archive.members if path.startswith(f"{folder}/"))
+        return all(path in self.entries for path in below)
+
+    def _check(self) -> None:
+        for path in self._superseded:
+            entry = self.entries[path]
+            if is_database(path) and entry.digest not in ("", self.code_digest(path)):
+                raise Refused(
+                    f"the job's code would replace {path}, which earlier runs have written; to "
+                    "keep their data, list the file in .chronosignore and apply the job again, or "
+                    "to discard it, use chronosctl job folder --clear"
+                )
+        # Writing through a link could reach any file of the machine.
+        leaves = {path for path, entry in self.stored.items() if entry.kind is not Kind.FOLDER}
+        leaves |= self.code.keys()
+        for path in (*self.stored, *self.code):
+            if clashes := leaves.intersection(folders_above(path)):
+                raise Refused(
+                    f"{min(clashes)} is both a file and a folder in the working folder; rename it "
+                    "in the code, or use chronosctl job folder --clear"
+                )
+
+    def code_digest(self, path: str) -> str:
+        """Return the hash of the code's file at a path, or "" if it has none."""
+        if (member := self._archive.members.get(path)) is None:
+            return ""
+        digest = hashlib.sha256()
+        for chunk in self._archive.chunks(member):
+            digest.update(chunk)
+        return digest.hexdigest()
+
+    def notices(self) -> Iterator[str]:
+        """Yield the lines for the attempt's log that say which files were not passed on."""
+        if names := abridged_list(self._superseded, NAMES_SHOWN):
+            yield f"[the job's code replaces what earlier runs have left: {names}]"
+        if names := abridged_list(self._contested, NAMES_SHOWN):
+            yield f"[left out of the working folder, because several steps created it: {names}]"

@@ -1,0 +1,40 @@
+"""What the cluster records about a job's working folder. `engine/files/DESIGN.md` has the model."""
+
+from __future__ import annotations
+
+from typing import TypeAlias
+
+from msgspec import field
+
+from engine.core.value import Value
+
+Commits: TypeAlias = tuple[tuple[str, ...], ...]
+"""A state of a working folder: for each run, oldest first, the hashes of its attempts' layers."""
+
+
+class MergedCommits(Value, frozen=True, kw_only=True):
+    """A single layer that has the same files as some commits, and can take their place."""
+
+    commits: Commits
+    layer: str
+
+
+class FolderChanges(Value, frozen=True, kw_only=True):
+    """What an attempt has changed in its working folder.
+
+    A fingerprint stands for a path in the version that the attempt found. Two attempts with a
+    fingerprint in common did not see each other's change, so keeping both would lose one.
+
+    Attributes:
+        layer: the hash of the list of changes.
+        replaced: the fingerprints of the files that it changed or deleted, and of new databases.
+        created: the fingerprints of its other new files.
+        names: the paths of the largest of all these, by fingerprint, for messages.
+        merged: the job's earlier commits as one layer, which the recording node has prepared.
+    """
+
+    layer: str
+    replaced: tuple[int, ...] = ()
+    created: tuple[int, ...] = ()
+    names: dict[int, str] = field(default_factory=dict)
+    merged: MergedCommits | None = None

@@ -1,0 +1,195 @@
+"""State machine rules that pass a working folder on between steps and between runs."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable
+
+from msgspec import UNSET, structs
+
+from engine.core.ids import ExecutionId, JobId
+from engine.model.jobs.job import Guarantee, Job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
+from engine.model.runs.working_folder import FolderChanges, MergedCommits
+from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, workflow_id
+from engine.state.flows import Flow
+from engine.state.messages import Accepted, Rejected
+from engine.state.messages.working_folders import ClearWorkingFolder, WorkingFolderCleared
+from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.state import State
+from engine.state.working_folders import (
+    DELETED_JOB_US,
+    FAILED_RUNS_MAX,
+    AttemptLayer,
+    JobFolder,
+    RunFolder,
+)
+
+
+def owner_of(execution: Execution) -> tuple[ExecutionId, str]:
+    """Return the run in whose folder a run works, and its step there, or "" if it is its own."""
+    if execution.part and is_step(execution.job_id):
+        return execution.part.run, execution.part.node
+    return execution.id, ""
+
+
+def checked_result(state: State, execution: Execution, result: AttemptResult) -> AttemptResult:
+    """Return a result, which becomes a failure if its success would undo another's change."""
+    folder = state.folders.get(workflow_id(execution.job_id))
+    run_id, step = owner_of(execution)
+    run = folder.open.get(run_id) if folder else None
+    if run is None or result.outcome is not AttemptOutcome.SUCCESS:
+        return result
+    changes = [result.folder] if result.folder else []
+    if not step:  # another run may have ended since the steps did
+        changes += [layer.changes for layer in run.successes()]
+    error = ""
+    if name := _first_conflict(changes, run.taken, with_created=True):
+        error = (
+            f"another run changed {name} in the working folder at the same time, so this run's "
+            "changes were not kept; run it again, and set concurrency: queue or fresh: true"
+        )
+    elif step and (name := _first_conflict(changes, run.replaced, with_created=False)):
+        error = (
+            f"a parallel step changed {name} in the working folder too; order the steps, set "
+            "parallel: 1 on a fan-out, give each its own file, or set fresh: true"
+        )
+    if not error:
+        return result
+    # A step's retry would start from the same files, and fail in the same way.
+    retry_after_us = None if step else 0
+    return structs.replace(
+        result,
+        outcome=AttemptOutcome.FAILED,
+        error=error,
+        is_definite=True,
+        retry_after_us=retry_after_us,
+    )
+
+
+def _first_conflict(
+    all_changes: Iterable[FolderChanges], others: Container[int], *, with_created: bool
+) -> str:
+    """Return the name of a file whose version others have replaced too, or ""."""
+    for changes in all_changes:
+        own = (*changes.replaced, *(changes.created if with_created else ()))
+        if shared := {fingerprint for fingerprint in own if fingerprint in others}:
+            names = (name for fingerprint, name in changes.names.items() if fingerprint in shared)
+            return min(names, default="a file")
+    return ""
+
+
+def record_attempt(state: State, execution: Execution, result: AttemptResult) -> None:
+    """Add an ended attempt's changes to its run. If that has ended too, commit or retain them."""
+    job_id, (run_id, step) = workflow_id(execution.job_id), owner_of(execution)
+    is_success = result.outcome is AttemptOutcome.SUCCESS
+    if result.folder is not UNSET:
+        folder = state.folders.setdefault(job_id, JobFolder())
+        changes = structs.replace(result.folder, merged=None)
+        layer = AttemptLayer(
+            run=execution.id, changes=changes, is_success=is_success, ended_us=state.now
+        )
+        folder.open_run(run_id).add(step, layer)
+        if step and is_success:
+            folder.writers[step] = None
+        if result.folder.merged:
+            _use_merged(state, job_id, result.folder.merged)
+    if step or job_id not in state.folders:
+        return
+    folder = state.folders[job_id]
+    run = folder.open_run(run_id)
+    del folder.open[run_id]
+    if is_success:
+        _commit(state, job_id, run_id, run)
+    elif run.layers or execution.id in state.flows:
+        folder.failed.pop(run_id, None)
+        run.replaced, run.taken = {}, {}
+        folder.failed[run_id] = run
+        for outdated in [*folder.failed][:-FAILED_RUNS_MAX]:
+            del folder.failed[outdated]
+
+
+def _running(state: State, job_id: JobId) -> list[ExecutionId]:
+    runs = (state.executions[key] for key in state.open_by_job.get(job_id, ()))
+    return [run.id for run in runs if run.status is Status.RUNNING]
+
+
+def _use_merged(state: State, job_id: JobId, merged: MergedCommits) -> None:
+    """Put one layer in the place of many, unless another attempt has just done so."""
+    folder, count = state.folders[job_id], len(merged.commits)
+    if folder.commits[:count] != merged.commits:
+        return
+    for run_id in _running(state, job_id):  # they may be fetching the former layers
+        folder.open_run(run_id)
+    folder.commits = ((merged.layer,), *folder.commits[count:])
+
+
+def _commit(state: State, job_id: JobId, run_id: ExecutionId, run: RunFolder) -> None:
+    folder = state.folders[job_id]
+    folder.failed.pop(run_id, None)
+    if not (changes := [layer.changes for layer in run.successes()]):
+        return
+    fingerprints = {key: None for each in changes for key in (*each.replaced, *each.created)}
+    for other in _running(state, job_id):
+        if other != run_id:
+            folder.open_run(other).taken |= fingerprints
+    folder.commits = (*folder.commits, tuple(each.layer for each in changes))
+    folder.version += 1
+    folder.last_run = run_id
+
+
+def continue_folder(state: State, execution: Execution, workflow: Job, flow: Flow) -> None:
+    """Give a retried or resumed workflow run the changes of the steps that it reuses.
+
+    If another run has changed the folder since, the steps that write to it run again instead.
+    """
+    folder = state.folders[workflow.id]
+    earlier = execution.id if execution.attempt > 1 else flow.resumes
+    reused = {*flow.known, *flow.known_entries, *flow.items}.difference(flow.marks)
+    if outdated := reused.intersection(folder.outdated_steps(earlier)):
+        _repeat(flow, workflow, outdated, reused)
+    elif failed := folder.failed.get(earlier):
+        for step in filter(reused.__contains__, failed.layers):
+            for layer in failed.successes([step]):
+                folder.open_run(execution.id).add(step, structs.replace(layer, ended_us=0))
+
+
+def _repeat(flow: Flow, workflow: Job, outdated: set[str], reused: set[str]) -> None:
+    repeated = graph_of(workflow).with_descendants(outdated) & reused
+    for results in (flow.known, flow.known_entries, flow.items, flow.sub_runs):
+        for name in repeated:
+            results.pop(name, None)
+    for name in sorted(repeated):
+        step = workflow.spec.steps.get(name)
+        if step and step.guarantee is Guarantee.AT_MOST_ONCE:
+            error = "another run has changed the working folder, and this step is at_most_once"
+            flow.known[name] = Step(status=StepStatus.FAILED, error=error)
+
+
+def note_deletion(state: State, job_id: JobId) -> None:
+    """Start the time for which a deleted job's folder is retained, and drop the expired ones."""
+    if folder := state.folders.get(job_id):
+        folder.deleted_us, folder.open = state.now, {}
+    before_us = state.expiry_cutoff(DELETED_JOB_US)
+    for key in [key for key in state.folders if key not in state.jobs]:
+        if state.folders[key].deleted_us < before_us:
+            del state.folders[key]
+
+
+@decides(ClearWorkingFolder)
+def clear(state: State, command: ClearWorkingFolder, context: Context) -> Decision:
+    """Empty a job's working folder, unless a run is using it."""
+    if command.id not in state.jobs:
+        return Rejected(code="NOT_FOUND", message=f"there is no job {command.id}", field="id")
+    if _running(state, command.id):
+        message, hint = "a run is using the working folder", "wait for its end, or cancel it"
+        return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
+    if command.id in state.folders:
+        yield WorkingFolderCleared(job_id=command.id)
+    return Accepted()
+
+
+@evolves(WorkingFolderCleared)
+def cleared(state: State, event: WorkingFolderCleared) -> None:
+    """Forget all layers. Which steps write stays known, so that none of them is reused."""
+    folder = state.folders[event.job_id]
+    state.folders[event.job_id] = JobFolder(version=folder.version + 1, writers=folder.writers)

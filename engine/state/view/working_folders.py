@@ -1,0 +1,75 @@
+"""Queries on the working folders of jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from engine.core.ids import ExecutionId, JobId
+from engine.model.runs.execution import Execution
+from engine.model.runs.working_folder import Commits
+from engine.model.workflows.workflow import graph_of, workflow_id
+from engine.state.rules.working_folders import owner_of
+from engine.state.view.position import BaseView
+from engine.state.working_folders import DELETED_JOB_US
+
+
+class WorkingFolderView(BaseView):
+    @property
+    def has_working_folders(self) -> bool:
+        return bool(self._state.folders)
+
+    def folder_commits(self, job_id: JobId) -> Commits:
+        """Return the state of a job's working folder after its latest success."""
+        folder = self._state.folders.get(job_id)
+        return folder.commits if folder else ()
+
+    def commits_for(self, execution: Execution) -> Commits:
+        """Return what the working folder of a running attempt starts with."""
+        with self._lock:
+            state, (run_id, step) = self._state, owner_of(execution)
+            if (folder := state.folders.get(workflow_id(execution.job_id))) is None:
+                return ()
+            run, workflow_run = folder.open.get(run_id), state.executions.get(run_id)
+            if run is None or workflow_run is None:
+                return folder.commits
+            if not step:
+                return run.base
+            graph = graph_of(state.dispatched_version(workflow_run))
+            return run.commits_before(graph, step, execution.attempt_started_us)
+
+    def failed_run_commits(
+        self, job_id: JobId, run_id: ExecutionId, *, with_failures: bool
+    ) -> Commits | None:
+        """Return the changes of a failed run on top of its base, or None if they are not retained.
+
+        The base is left out if another run has changed the folder since.
+        """
+        with self._lock:
+            folder = self._state.folders.get(job_id)
+            if folder is None or (run := folder.failed.get(run_id)) is None:
+                return None
+            commits = run.base if run.version == folder.version else ()
+            commits += (tuple(layer.changes.layer for layer in run.successes()),)
+            if with_failures:
+                # Each is a commit of its own, so that one cannot contest the files of another.
+                last = {layer.run: layer for layers in run.layers.values() for layer in layers}
+                failures = (layer for layer in last.values() if not layer.is_success)
+                commits += tuple((layer.changes.layer,) for layer in failures)
+            return commits
+
+    def steps_with_outdated_folder(self, job_id: JobId, run_id: ExecutionId) -> Collection[str]:
+        """Return the steps of an ended run whose changes to the folder no longer apply."""
+        with self._lock:
+            folder = self._state.folders.get(job_id)
+            return folder.outdated_steps(run_id) if folder else ()
+
+    def retained_layers(self) -> dict[JobId, set[str]]:
+        """Return the hashes of the layers that each job's working folder needs."""
+        with self._lock:
+            state = self._state
+            before_us = state.expiry_cutoff(DELETED_JOB_US)
+            return {
+                job_id: folder.layers()
+                for job_id, folder in state.folders.items()
+                if job_id in state.jobs or folder.deleted_us >= before_us
+            }

@@ -1,0 +1,114 @@
+"""The working folders of jobs: which layers each has, and those of its open and failed runs.
+
+A run works on the commits that its job had when it began. Its own layers become one more commit
+in the entry that records its success, so a folder never has a part of a run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field
+from typing import Final
+
+from engine.core.clock import DAY_US
+from engine.core.ids import ExecutionId, Instant
+from engine.core.value import Value
+from engine.model.runs.working_folder import Commits, FolderChanges
+from engine.model.workflows.workflow import Graph
+
+FAILED_RUNS_MAX: Final = 3
+"""For how many of a job's latest failed runs the changes are retained."""
+DELETED_JOB_US: Final = 30 * DAY_US
+"""How long a deleted job's folder is retained, so that restoring the job brings it back."""
+
+
+class AttemptLayer(Value, frozen=True, kw_only=True):
+    """The changes of one attempt of the run `run`, which is a step's own run in a workflow."""
+
+    run: ExecutionId
+    changes: FolderChanges
+    is_success: bool
+    ended_us: Instant
+
+
+@dataclass(slots=True)
+class RunFolder:
+    """The working folder of one attempt of a job or workflow.
+
+    Attributes:
+        base: the commits on which it works, which were the folder's `version`.
+        layers: by step, in the order of their ends. A job without steps has only "".
+        replaced: the fingerprints that its successful steps have replaced.
+        taken: the fingerprints that other runs have committed since it began.
+    """
+
+    base: Commits
+    version: int
+    layers: dict[str, list[AttemptLayer]] = field(default_factory=dict)
+    replaced: dict[int, None] = field(default_factory=dict)
+    taken: dict[int, None] = field(default_factory=dict)
+
+    def add(self, step: str, layer: AttemptLayer) -> None:
+        self.layers.setdefault(step, []).append(layer)
+        if layer.is_success:
+            self.replaced |= dict.fromkeys(layer.changes.replaced)
+
+    def successes(self, steps: Collection[str] | None = None) -> Iterator[AttemptLayer]:
+        """Yield the layers of the successful attempts of some steps, or of all."""
+        for step, layers in self.layers.items():
+            if steps is None or step in steps:
+                yield from (layer for layer in layers if layer.is_success)
+
+    def commits_before(self, graph: Graph, step: str, started_us: Instant) -> Commits:
+        """Return what a step starts with: the base, and the changes of the steps before it."""
+        earlier = graph.seen_by(step)
+        finished = (layer for layer in self.successes(earlier) if layer.ended_us <= started_us)
+        layers = tuple(layer.changes.layer for layer in finished)
+        return (*self.base, layers) if layers else self.base
+
+
+@dataclass(slots=True)
+class JobFolder:
+    """The working folder of a job.
+
+    Attributes:
+        version: counts the changes of its files.
+        last_run: the run that made the latest of those.
+        writers: the steps that have ever changed it.
+        open: by run. One that is not here has changed nothing, and works on `commits`.
+        failed: the latest runs that did not succeed, oldest first.
+        deleted_us: when its job was last deleted.
+    """
+
+    commits: Commits = ()
+    version: int = 0
+    last_run: ExecutionId = ""
+    writers: dict[str, None] = field(default_factory=dict)
+    open: dict[ExecutionId, RunFolder] = field(default_factory=dict)
+    failed: dict[ExecutionId, RunFolder] = field(default_factory=dict)
+    deleted_us: Instant = 0
+
+    def open_run(self, run: ExecutionId) -> RunFolder:
+        """Return the record of a running attempt, which from now on keeps its base."""
+        if run not in self.open:
+            self.open[run] = RunFolder(self.commits, self.version)
+        return self.open[run]
+
+    def outdated_steps(self, run: ExecutionId) -> Collection[str]:
+        """Return the steps of an ended run that must not be reused, as the folder has moved on.
+
+        Their files may have been replaced by those of another day since.
+        """
+        failed = self.failed.get(run)
+        is_current = run == self.last_run or (failed and failed.version == self.version)
+        return () if is_current else [*self.writers]
+
+    def layers(self) -> set[str]:
+        """Return the hashes of all layers that it needs."""
+        runs = [*self.open.values(), *self.failed.values()]
+        # The base of an outdated run is not retained, because it can be a whole former database.
+        bases = [run.base for run in runs if run.version == self.version]
+        bases += [self.commits, *(run.base for run in self.open.values())]
+        own = (layer for run in runs for layers in run.layers.values() for layer in layers)
+        committed = {layer for commits in bases for layers in commits for layer in layers}
+        return committed | {layer.changes.layer for layer in own}

@@ -1,0 +1,247 @@
+"""Working folders on real nodes and workers, judged by what later steps and runs find."""
+
+import os
+import shutil
+
+import pytest
+
+from app.features.files.working_folders import SPARE_PACKS
+from tests.kit.cluster import wait_for
+from tests.kit.command_jobs import ended
+from tests.kit.features.files import day, job, workers_of, workflow
+from tests.kit.projects import Project, nodes_with_commands
+from tests.kit.workers import WorkerProcess
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+LEDGER = """
+import sqlite3
+from chronos_client import Pipeline
+
+ledger = Pipeline("ledger", schedule="every day at 2:00", covers="previous-day")
+
+@ledger.step
+def load(day):
+    with sqlite3.connect("warehouse.db") as db:
+        db.execute("create table if not exists trips (day text)")
+        db.execute("insert into trips values (?)", [str(day)])
+
+@ledger.step(after=[load])
+def count():
+    with sqlite3.connect("warehouse.db") as db:
+        days = db.execute("select count(*) from trips").fetchone()[0]
+    open("count", "w").write(str(days))
+    return days
+"""
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with nodes_with_commands(tmp_path_factory.mktemp("node"), 1) as nodes:
+        yield nodes.leader()
+
+
+@pytest.fixture
+def project(node, tmp_path):
+    project = Project(tmp_path / "project", node)
+    project.write({"README": "code"})
+    return project
+
+
+def stored(project, name, file, *options):
+    return project.ctl("job", "folder", name, file, *options).stdout
+
+
+def start(project, name):
+    return project.node.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"]
+
+
+def wait_until(path):
+    return f"until [ -e {path} ]; do sleep 0.05; done"
+
+
+def test_a_pipeline_s_database_has_all_its_days(project):
+    project.write({"ledger.py": LEDGER})
+    assert "count=1" in project.ctl("try", project.folder / "ledger.py").output
+    project.ctl("apply", "-f", project.folder / "ledger.py")
+    for ago in (3, 2, 1):
+        project.repair("ledger", "--date", day(ago))
+    assert stored(project, "ledger", "count") == "3"
+
+
+def test_a_failed_run_s_changes_are_kept_with_it_but_not_passed_on(project, tmp_path):
+    project.apply(job("counter", f"echo $CHRONOS_ATTEMPT >> n; ! [ -e {tmp_path}/fail ]", code="."))
+    project.succeed("counter")
+    (tmp_path / "fail").touch()
+    failed = project.run("counter")
+    assert stored(project, "counter", "n", "--run", failed["id"]) == "1\n1\n"
+    assert stored(project, "counter", "n") == "1\n"
+    project.ctl("job", "folder", "counter", "--to", tmp_path / "saved")
+    assert (tmp_path / "saved" / "n").read_text() == "1\n"
+
+
+def test_a_folder_follows_its_job_until_it_is_cleared(project):
+    project.apply(job("first", "echo x >> n; wc -l < n", code="."))
+    project.succeed("first")
+    project.ctl("job", "set", "first", "name=second")
+    job_id = project.succeed("second")["job_id"]
+    project.ctl("job", "delete", "second")
+    project.node.request("POST", f"/api/v1/jobs/{job_id}/restore")
+    assert project.succeed("second")["response"] == "3\n"
+    project.ctl("job", "set", "second", "fresh=true")
+    assert [project.succeed("second")["response"] for _ in range(2)] == ["1\n"] * 2
+    project.ctl("job", "set", "second", "fresh=false")
+    assert project.succeed("second")["response"] == "4\n"
+    project.ctl("job", "folder", "second", "--clear", "--yes")
+    assert project.succeed("second")["response"] == "1\n"
+
+
+def test_what_is_stored_does_not_grow_with_the_number_of_runs(project):
+    line = 'echo 1 > "$CHRONOS_EXECUTION_ID"; echo $$ >> log; cat exe_* | wc -l'
+    project.apply(job("daily", line, code="."))
+    assert [int(project.succeed("daily")["response"]) for _ in range(25)] == [*range(1, 26)]
+    node = project.node
+    store = node.data_dir / "working-folders" / "stored" / project.latest("daily")["job_id"]
+    node.stop()
+    for path in store.iterdir():
+        os.utime(path, (0, 0))
+    node.start()
+    wait_for(lambda: len(os.listdir(store)) <= SPARE_PACKS + 4, 90)
+    wait_for(node.healthy)
+    assert project.succeed("daily")["response"] == "26\n"
+    assert len(stored(project, "daily", "log").split()) == 26
+
+
+def test_overlapping_runs_do_not_undo_each_other(project, tmp_path):
+    started = f"touch {tmp_path}/$CHRONOS_EXECUTION_ID; {wait_until(tmp_path / 'go')}"
+    project.apply(
+        job("shared", f"{started}; echo x >> n", code=".", concurrency="allow"),
+        job("apart", f"{started}; touch $CHRONOS_EXECUTION_ID", code=".", concurrency="allow"),
+    )
+    ids = [start(project, name) for name in ("shared", "shared", "apart", "apart")]
+    wait_for(lambda: all((tmp_path / each).exists() for each in ids))
+    (tmp_path / "go").touch()
+    runs = [ended(project.node, each) for each in ids]
+    [lost] = [run for run in runs if run["status"] != "success"]
+    assert "another run changed n in the working folder" in lost["error"]
+    assert stored(project, "shared", "n") == "x\n"
+    listed = project.ctl("job", "folder", "apart").stdout
+    assert all(each in listed for each in ids[2:])
+
+
+def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(project):
+    steps = {"a": "echo a > tmp; touch a", "b": "echo b > tmp; touch b", "end": "ls > seen"}
+    project.apply(workflow("apart-steps", "a>end", "b>end", **steps))
+    for _ in range(2):
+        project.succeed("apart-steps")
+    assert stored(project, "apart-steps", "seen").split() == ["README", "a", "b", "seen"]
+
+    project.apply(workflow("clash", a="echo a >> README", b="echo b >> README"))
+    assert "a parallel step changed README" in project.run("clash")["error"]
+    assert "README" not in project.ctl("job", "folder", "clash").stdout
+
+
+def test_entries_that_run_one_at_a_time_see_each_other(project):
+    node = {"type": "script", "config": {"run": "echo x >> n"}, "each": "[1, 2, 3]", "parallel": 1}
+    project.apply(workflow("in-turn", add=node))
+    project.succeed("in-turn")
+    assert stored(project, "in-turn", "n") == "x\n" * 3
+
+
+def two_steps(name, tmp_path, **fields):
+    """The second step publishes what the first has written, unless the file `fail` exists."""
+    extract = f"echo $CHRONOS_DATE | tee today >> all; echo x >> {tmp_path}/extracted"
+    publish = f"! [ -e {tmp_path}/fail ] && echo $CHRONOS_DATE $(cat today) >> {tmp_path}/published"
+    document = workflow(name, "extract>publish", extract=extract, publish=publish)
+    return document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True} | fields
+
+
+def test_a_repair_reuses_a_step_with_its_changes(project, tmp_path):
+    project.apply(two_steps("reused", tmp_path))
+    (tmp_path / "fail").touch()
+    project.try_ctl("job", "run", "reused", "--date", day(3), "--wait", "1m")
+    (tmp_path / "fail").unlink()
+    assert project.repair("reused", "--since", "5d")["status"] == "success"
+    assert (tmp_path / "extracted").read_text() == "x\n"
+    assert stored(project, "reused", "all") == f"{day(3)}\n"
+
+
+def test_a_repair_repeats_a_step_whose_files_another_day_has_replaced(project, tmp_path):
+    project.apply(two_steps("repeated", tmp_path))
+    (tmp_path / "fail").touch()
+    project.try_ctl("job", "run", "repeated", "--date", day(3), "--wait", "1m")
+    failed = project.latest("repeated")
+    (tmp_path / "fail").unlink()
+    project.repair("repeated", "--date", day(2))
+    preview = project.ctl("workflow", "resume", "repeated", failed["id"], "--dry-run").output
+    assert "working folder" in preview
+    project.repair("repeated", "--since", "5d")
+    assert (tmp_path / "published").read_text() == f"{day(2)} {day(2)}\n{day(3)} {day(3)}\n"
+    assert stored(project, "repeated", "all").split() == [day(2), day(3)]
+
+
+def test_a_retry_of_a_workflow_keeps_the_changes_of_its_finished_steps(project):
+    second = f"cat n > copy; [ -e {project.folder}/../tried ] || ! touch {project.folder}/../tried"
+    document = workflow("retried", "a>b", a="echo x >> n", b=second)
+    project.apply(document | {"retry_policy": {"max_attempts": 2}})
+    assert project.succeed("retried")["attempts"] == 2
+    assert stored(project, "retried", "copy") == "x\n"
+
+
+@pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
+def test_a_retry_does_not_reuse_changes_that_another_run_has_overtaken(
+    project, tmp_path, guarantee
+):
+    name = guarantee.replace("_", "-")
+    add = {"type": "script", "config": {"run": "echo x >> n"}, "guarantee": guarantee}
+    # The first run waits here until the second has ended.
+    wait = f"if mkdir {tmp_path}/first; then {wait_until(tmp_path / 'go')}; fi"
+    retries = {"concurrency": "allow", "retry_policy": {"max_attempts": 2}}
+    project.apply(workflow(name, "add>wait", add=add, wait=wait) | retries)
+    first = start(project, name)
+    wait_for((tmp_path / "first").exists)
+    project.succeed(name)
+    (tmp_path / "go").touch()
+    outcome = ended(project.node, first)["status"], stored(project, name, "n")
+    assert outcome == (("success", "x\nx\n") if guarantee == "at_least_once" else ("failed", "x\n"))
+
+
+def test_a_failed_step_is_debugged_with_the_files_that_it_found(project, tmp_path):
+    step = f"cat n >> {tmp_path}/found; echo b >> n; exit 1"
+    project.apply(workflow("debugged", "a>b", a="echo a > n", b=step))
+    project.try_ctl("run", "debug", project.run("debugged")["id"], "--to", tmp_path / "results")
+    assert (tmp_path / "found").read_text() == "a\na\n"
+
+
+def test_the_next_worker_stores_the_folder_of_a_command_that_it_takes_over(project, tmp_path):
+    worker = WorkerProcess(tmp_path, "restarted", project.node, pool="restarted").start()
+    try:
+        line = f"echo x >> n; touch {tmp_path}/started; {wait_until(tmp_path / 'finish')}"
+        project.apply(job("handed", {"run": line, "labels": {"pool": "restarted"}}, code="."))
+        run_id = start(project, "handed")
+        wait_for((tmp_path / "started").exists)
+        worker.kill()
+        worker.start()
+        wait_for(lambda: "command taken over" in worker.log())
+        (tmp_path / "finish").touch()
+        assert ended(project.node, run_id)["status"] == "success"
+        assert stored(project, "handed", "n") == "x\n"
+    finally:
+        (tmp_path / "finish").touch()
+        worker.stop()
+
+
+def test_a_folder_moves_between_workers_and_survives_the_leader_s_disk(tmp_path):
+    with nodes_with_commands(tmp_path / "cluster", 3, ()) as nodes, workers_of(nodes, tmp_path):
+        leader = nodes.leader()
+        project = Project(tmp_path / "project", leader)
+        project.write({"README": "code"})
+        line = "head -c 2M /dev/urandom >> data.db; wc -c < data.db"
+        project.apply(job("roaming", {"run": line, "labels": {"pool": "a"}}, code="."))
+        project.succeed("roaming")
+        leader.kill()
+        shutil.rmtree(leader.data_dir)
+        project.node = nodes.leader()
+        project.apply(job("roaming", {"run": line, "labels": {"pool": "b"}}, code="."))
+        assert int(project.succeed("roaming")["response"]) == 4 << 20
+        wait_for(lambda: not [*tmp_path.glob("[ab]/working-folders/stored/*/*")])
