@@ -57,6 +57,7 @@ PREVIOUS: Final = "previous"
 FROM_ARCHIVE: Final = "raft/from-archive"
 """File that exists while a node's data is nothing but the contents of a backup archive."""
 RUN_FILES: Final = "run-files"
+WORKING_FOLDERS: Final = "working-folders"
 RUN_RESULTS: Final = (RUN_LOGS, RUN_FILES, "run-work")
 """The large folders of runs' logs, files and working directories. Backups have only the files."""
 GIT_IGNORE: Final = ".gitignore"
@@ -106,7 +107,7 @@ NODE_FILE_PATTERNS: Final = (
 OWN_FILE_PATTERNS: Final = (
     *NODE_FILE_PATTERNS,
     *(GIT_IGNORE, MOVED_FROM, STAGING, REPLACED),
-    *("code", "commands.lock", "left-commands", "boot-id", "adoption.json"),
+    *("code", WORKING_FOLDERS, "commands.lock", "left-commands", "boot-id", "adoption.json"),
 )
 """Those patterns, and the ones of the files that stay when the machine joins another cluster."""
 _GIT_IGNORE_HEADING: Final = "# The data of Chronos, which includes keys and secrets.\n"
@@ -163,7 +164,7 @@ def restrict_permissions(data_dir: Path) -> None:
     within = [
         inner
         for path in node_files
-        if path.is_dir() and path.name not in (*RUN_RESULTS, "code")
+        if path.is_dir() and path.name not in (*RUN_RESULTS, "code", WORKING_FOLDERS)
         for inner in path.rglob("*")
     ]
     for path in (*([data_dir] if len(node_files) == len(entries) else []), *node_files, *within):

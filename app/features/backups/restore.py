@@ -13,6 +13,7 @@ from app.features.backups.later_runs import LaterRuns
 from app.features.backups.lineage import select_chains, writer_of
 from app.features.backups.pieces import Chain, Module, PackedCode, RestorePlan
 from app.features.backups.reading import entries, load, load_rows
+from app.features.backups.restored_folders import restore_folders
 from app.features.backups.restored_keys import KeySources
 from app.features.backups.restored_results import restore_results
 from app.features.backups.storage import Storage
@@ -120,6 +121,8 @@ def restore(
         _put_modules(storage, chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
         _put_code(storage, chain, data_dir)
         _warn_about_missing_code(replica.view, chain)
+        folders = restore_folders(storage, replica.view, reached.at_us, data_dir, report)
+        reached = _apply(replica, reached, [*folders], replica.level)
         kept_dir = data_dir.parent if data_dir.name == STAGING else None
         restore_results(storage, replica.view, history, kept_dir, report)
         write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-from app.features.backups.result_copier import backed_up_content
 from app.features.backups.storage import Storage
 from app.features.backups.stored_results import BACKUP_FOLDER, StoredResults
+from app.features.files.references import files_after
 from engine.core.clock import SystemClock
 from engine.core.english import counted
 from engine.core.errors import ChronosError, CorruptData
-from engine.files.store import Area, ContentStore
+from engine.files.store import ContentStore
 from engine.history.store import History
 from engine.logs.space import Disk
 from engine.model.resource import DEPOT
@@ -32,22 +32,18 @@ def restore_results(
     Raises:
         ChronosError: a file is damaged, or the disk is too small.
     """
-    wanted = backed_up_content(view, history)
+    wanted = files_after(history, 0)
     if kept_dir:
         kept = ContentStore(kept_dir, SystemClock())
-        wanted = {
-            content: size
-            for content, size in wanted.items()
-            if not (content.area is Area.FILES and kept.has(content, size))
-        }
+        wanted = {file: size for file, size in wanted.items() if not kept.has(file, size)}
     stored = StoredResults(storage, BACKUP_FOLDER)
     store, sizes = ContentStore(history.data_dir, SystemClock()), stored.sizes_among(wanted)
     # An upload that was interrupted has left a shorter file.
-    sizes = {content: size for content, size in sizes.items() if wanted[content] in (None, size)}
+    sizes = {content: size for content, size in sizes.items() if wanted[content] == size}
     has_cold_storage, left_in_place = bool(view.resources(DEPOT)), 0
     for content, size in sizes.items():
         is_short = size > Disk.of(history.data_dir).spare_bytes(store.used())
-        if is_short and has_cold_storage and content.area is Area.FILES:
+        if is_short and has_cold_storage:
             left_in_place += 1
             continue
         try:

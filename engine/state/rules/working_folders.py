@@ -13,7 +13,11 @@ from engine.model.runs.working_folder import FolderChanges, MergedCommits
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, workflow_id
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected
-from engine.state.messages.working_folders import ClearWorkingFolder, WorkingFolderCleared
+from engine.state.messages.working_folders import (
+    ClearWorkingFolder,
+    RestoreWorkingFolder,
+    WorkingFolderReset,
+)
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 from engine.state.working_folders import (
@@ -184,12 +188,21 @@ def clear(state: State, command: ClearWorkingFolder, context: Context) -> Decisi
         message, hint = "a run is using the working folder", "wait for its end, or cancel it"
         return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
     if command.id in state.folders:
-        yield WorkingFolderCleared(job_id=command.id)
+        yield WorkingFolderReset(job_id=command.id)
     return Accepted()
 
 
-@evolves(WorkingFolderCleared)
-def cleared(state: State, event: WorkingFolderCleared) -> None:
-    """Forget all layers. Which steps write stays known, so that none of them is reused."""
+@decides(RestoreWorkingFolder)
+def restore(state: State, command: RestoreWorkingFolder, context: Context) -> Decision:
+    """Reset a folder during a restore. An open run whose layers are missing then fails."""
+    if command.id in state.folders:
+        yield WorkingFolderReset(job_id=command.id, commits=command.commits)
+    return Accepted()
+
+
+@evolves(WorkingFolderReset)
+def reset(state: State, event: WorkingFolderReset) -> None:
+    """Replace a folder's commits. The new version keeps earlier runs' steps from being reused."""
     folder = state.folders[event.job_id]
-    state.folders[event.job_id] = JobFolder(version=folder.version + 1, writers=folder.writers)
+    folder.commits, folder.version = event.commits, folder.version + 1
+    folder.last_run, folder.failed = "", {}

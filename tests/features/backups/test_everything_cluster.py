@@ -21,6 +21,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 SECRET = {"kind": "secret", "name": "token", "value": "s3cr3t-t0k3n"}
 USES_SECRET = job("login", {"run": "sh check.sh", "env": {"TOKEN": "${secret:token}"}}, code=".")
+COUNTER = job("counter", "echo x >> runs; wc -l < runs", code=".")
 CHECK = {"check.sh": 'test "$(echo "$TOKEN" | tr 30 eo)" = secret-token'}
 
 
@@ -37,7 +38,9 @@ def place(tmp_path):
 def start_company(nodes, tmp_path):
     project = Project(tmp_path / "project", nodes.leader())
     project.write(CHECK)
-    project.apply(SECRET, USES_SECRET, daily_table())
+    project.apply(SECRET, USES_SECRET, COUNTER, daily_table())
+    project.succeed("counter")
+    project.succeed("counter")
     fill_days(project, "sales", 5)
     assert query_total(project.node) == 500
     return project
@@ -48,6 +51,7 @@ def assert_company_works(tmp_path, total=500):
         project = Project(tmp_path / "project", nodes.leader())
         assert query_total(project.node) == total
         project.succeed("login")
+        assert project.succeed("counter")["response"] == "3\n"
 
 
 def restore(source, tmp_path, *options, **variables):
@@ -122,3 +126,30 @@ def test_the_archive_of_a_stopped_node_has_everything(tmp_path):
     assert "--recovery-key" in restore(tmp_path / "node.tar.gz", tmp_path).stderr
     assert restore(tmp_path / "node.tar.gz", tmp_path, "--recovery-key", key).returncode == 0
     assert_company_works(tmp_path)
+
+
+def test_a_restore_takes_the_latest_working_folder_that_the_backup_has_whole(tmp_path, place):
+    with nodes_with_commands(
+        tmp_path / "first", 1, cluster={"backup_folders": [str(place)]}
+    ) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        project.write(CHECK)
+        grow = job("grow", "head -c 2M /dev/urandom >> data.db; wc -c < data.db", code=".")
+        applied = project.apply(grow, {"kind": "backup", "name": "night", "place": str(place)})
+        for _ in range(4):
+            project.succeed("grow")
+            back_up(nodes, "night")
+        stored = place.glob("content/working-folders/*/*")
+        # The state before the latest is part of it, until the next run merges the two.
+        assert sorted(path.stat().st_size >> 20 for path in stored)[-3:] == [0, 6, 8]
+
+        # The node loses the next state before the backup can copy it.
+        project.succeed("grow")
+        shutil.rmtree(project.node.data_dir / "working-folders")
+        project.ctl("cluster", "backup", "run", "night")
+        wait_for(lambda: "working folder" in project.try_ctl("cluster", "backup", "status").output)
+    restored = restore(place, tmp_path, "--recovery-key", key_in(applied.stderr))
+    assert "the working folder of default/grow is that of" in restored.stdout + restored.stderr
+    with nodes_with_commands(tmp_path / "restored", 1) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        assert int(project.succeed("grow")["response"]) == 10 << 20

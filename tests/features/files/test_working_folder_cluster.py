@@ -189,9 +189,7 @@ def test_a_retry_of_a_workflow_keeps_the_changes_of_its_finished_steps(project):
 
 
 @pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
-def test_a_retry_does_not_reuse_changes_that_another_run_has_overtaken(
-    project, tmp_path, guarantee
-):
+def test_a_retry_does_not_reuse_changes_that_were_overtaken(project, tmp_path, guarantee):
     name = guarantee.replace("_", "-")
     add = {"type": "script", "config": {"run": "echo x >> n"}, "guarantee": guarantee}
     # The first run waits here until the second has ended.
