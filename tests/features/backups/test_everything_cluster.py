@@ -148,7 +148,7 @@ def test_a_restore_takes_the_latest_working_folder_that_the_backup_has_whole(tmp
         shutil.rmtree(project.node.data_dir / "working-folders")
         project.ctl("cluster", "backup", "run", "night")
         wait_for(lambda: "working folder" in project.try_ctl("cluster", "backup", "status").output)
-    restored = restore(place, tmp_path, "--recovery-key", key_in(applied.stderr))
+    restored = restore(place, tmp_path, "--recovery-key", recovery_key_in(applied.stderr))
     assert "the working folder of default/grow is that of" in restored.stdout + restored.stderr
     with nodes_with_commands(tmp_path / "restored", 1) as nodes:
         project = Project(tmp_path / "project", nodes.leader())
