@@ -9,7 +9,7 @@ from typing import Final
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.queries.current_results import current_results
-from engine.history.queries.run_files import owners_of_files, runs_with_files
+from engine.history.queries.run_files import owners_of_files, runs_with_files, with_steps
 from engine.history.readable import Readable, fetch_all
 from engine.history.retention.policy import LegalHoldScope, Retention
 from engine.model.jobs.job import Job
@@ -52,6 +52,8 @@ def _kept_runs(
         values = {"ids": ",".join(runs), "since": max(0, (now_us // DAY_US - days) * DAY_US)}
         runs = {run for (run,) in fetch_all(history, _RECORDED_SINCE, values)}
     if job.spec.is_workflow and runs:
+        # A step may have been repaired by a run of its own, outside any run of the workflow.
+        yield from with_steps(history, {run: run for run in runs}).values()
         # A resumed run has the files of the steps that it reused from the runs before it.
         runs = {run for (run,) in fetch_all(history, _WITH_REPEATED, {"ids": ",".join(runs)})}
     yield from runs

@@ -381,7 +381,7 @@ def test_a_redaction_deletes_and_lists_a_file_that_it_cannot_search(project, tmp
         "it is damaged",
         True,
     )
-    assert "redaction" in project.try_ctl("run", "files", "packer", "cut.gz").stderr
+    assert "redacted" in project.try_ctl("run", "files", "packer", "cut.gz").stderr
     project.ctl("run", "files", "packer", "whole.gz", "--to", str(tmp_path / "saved"))
 
 

@@ -2,6 +2,8 @@
 
 import gzip
 import io
+from contextlib import closing
+from pathlib import Path
 from types import SimpleNamespace
 
 import pandas as pd
@@ -217,3 +219,27 @@ def test_a_query_that_would_miss_runs_or_exceed_the_limits_is_refused(sandbox, m
     history.wait_for = lambda *_: False
     with pytest.raises(NotReady, match="would miss the latest runs"):
         tables.find_series(services, "sales", "t.csv")
+
+
+def test_a_query_and_a_download_fetch_only_the_absent_files_that_they_open(sandbox, store):
+    files = [store("a\n1\n", day=f"2027-01-0{day}") for day in (3, 2, 1)]
+    fetched = []
+
+    def fetch_file(_series, file):
+        fetched.append(file.labels["run_date"])
+        Path(file.path).write_text("a\n1\n")
+        return ""
+
+    def remove_files():
+        for file in files:
+            Path(file.path).unlink(missing_ok=True)
+
+    series = FileSeries(job="sales", name="t", files=files)
+    context = QueryContext(find_files=lambda *_: series, fetch_file=fetch_file)
+    sql = "SELECT sum(a)::INT AS total FROM run_file('sales', 't') WHERE run_date < '2027-01-03'"
+    remove_files()
+    assert sandbox.query(sql, 1, context=context).rows == [[2]]
+    remove_files()
+    with closing(sandbox.stream(sql, "csv", context=context)) as stream:
+        assert b"".join(iter(stream.read, None)).split()[-1] == b"2"
+    assert sorted(fetched) == ["2027-01-01", "2027-01-01", "2027-01-02", "2027-01-02"]
