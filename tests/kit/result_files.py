@@ -35,8 +35,8 @@ def display(media_type, value):
     return {"output_type": "display_data", "data": {media_type: value}, "metadata": {}}
 
 
-def leave_files(project, name, files, command=COPY):
+def leave_files(project, name, files, command=COPY, *, succeeds=True):
     """Run a job that leaves these files, and return the run."""
     project.write({f"out/{path}": content for path, content in files.items()})
     project.apply({"name": name, "schedule": "@yearly", "command": command, "code": "."})
-    return project.succeed(name)
+    return project.succeed(name) if succeeds else project.run(name)

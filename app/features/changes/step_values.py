@@ -17,6 +17,7 @@ from app.features.changes.records import StepRecord
 from app.features.changes.usual import is_new_text, usual_range
 from app.features.changes.wording import quoted
 from app.features.files.transfers import fetch_content
+from app.node.run_content import content_of
 from app.node.services import Services
 from engine.core.errors import NotReady
 from engine.history.queries.run_files import RunFile
@@ -96,7 +97,7 @@ async def _read_parts(services: Services, name: str, files: Sequence[RunFile]) -
 
     try:
         paths = [
-            await fetch_content(services.context, each.content, each.file.size_bytes, "a value")
+            await fetch_content(services.context, content_of(each), each.file.size_bytes, "a value")
             for each in files
         ]
         return await run_in_threadpool(describe, paths)

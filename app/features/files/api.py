@@ -19,6 +19,7 @@ from app.features.files import schemas
 from app.features.files.stacks import read_stack
 from app.features.files.tables import preview_table
 from app.features.files.transfers import DOWNLOAD, download, fetch_content
+from app.node.run_content import content_of
 from app.node.services import Services
 from engine.history.queries.run_files import RunFile, files_of, step_runs
 from engine.model.runs.stack import is_hidden
@@ -80,7 +81,7 @@ async def _named_file(request: Request, execution_id: str, name: str) -> RunFile
     if found.file.problem:
         raise Refusal("NOT_FOUND", f"the file {name} was not stored, because {found.file.problem}")
     size = found.file.size_bytes
-    await fetch_content(node_of(request), found.content, size, f"the file {name}")
+    await fetch_content(node_of(request), content_of(found), size, f"the file {name}")
     return found
 
 
@@ -136,7 +137,7 @@ async def list_upstream_files(request: Request, execution_id: str) -> Reply[sche
 )
 async def download_run_file(request: Request, execution_id: str, name: FileName) -> Response:
     """Download a file of a run. The header `Range` selects a part."""
-    return download(request, (await _named_file(request, execution_id, name)).content, name)
+    return download(request, content_of(await _named_file(request, execution_id, name)), name)
 
 
 @router.get("/{execution_id}/files/table", responses=errors(400, 404, 503))

@@ -7,6 +7,7 @@ from starlette.concurrency import run_in_threadpool
 
 from app.api.problems import Refusal
 from app.features.files.transfers import fetch_content
+from app.node.run_content import content_of
 from app.node.services import Services
 from engine.history.queries.run_files import files_of
 from engine.model.runs.stack import STACK_BYTES_MAX, STACK_FILE, Stack
@@ -26,7 +27,7 @@ async def read_stack(services: Services, execution_id: str) -> Stack:
     if found.file.problem:
         raise Refusal("NOT_FOUND", f"the stack was not stored, because {found.file.problem}")
     size = found.file.size_bytes
-    path = await fetch_content(services.context, found.content, size, "the stack")
+    path = await fetch_content(services.context, content_of(found), size, "the stack")
     try:
         with path.open("rb") as file:
             content = await run_in_threadpool(file.read, STACK_BYTES_MAX)

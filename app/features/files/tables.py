@@ -14,6 +14,7 @@ from app.api.problems import Refusal
 from app.features.files.results import files_named
 from app.features.files.table_fetching import fetch_table, name_dates
 from app.node.context import NodeContext
+from app.node.run_content import content_of
 from app.node.services import Services
 from engine.core import limits
 from engine.core.english import counted
@@ -220,5 +221,5 @@ def _table_files(
                 problem += f"; files are missing for {dates}"
             files.append(structs.replace(file, problem=problem))
         else:
-            files.append(structs.replace(file, path=str(store.path(found.content).absolute())))
+            files.append(structs.replace(file, path=str(store.path(content_of(found)).absolute())))
     return files

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
+from app.node.run_content import content_of
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
 from engine.files.store import Area, ContentId
@@ -50,6 +51,6 @@ def results_with_lost_files(
         results = current_results(history, job, sys.maxsize)
         times = {each.execution_id: each.fire_us for each in results if each.succeeded}
         files = files_of(history, {run: run for run in times})
-        if runs := {file.path.partition("/")[0] for file in files if file.content in lost}:
+        if runs := {file.path.partition("/")[0] for file in files if content_of(file) in lost}:
             found[job.id] = {times[run] for run in runs}
     return found

@@ -22,6 +22,7 @@ from app.features.workflows.resume_values import (
 )
 from app.features.workflows.reuse import StepChanges
 from app.features.workflows.schemas import Resume, ResumeStep
+from app.node.run_content import content_of
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId
@@ -237,8 +238,8 @@ class ResumePlanner:
         steps = step_runs(self._history, past.id, past.row["replay_of"] or "", past.context.work)
         folders = {step.folder: step.execution_id for step in steps if step.is_success}
         files = files_of(self._history, folders)
-        lost = self._lost_files.among([found.content for found in files if found.file.digest])
-        missing = (found for found in files if found.file.problem or found.content in lost)
+        lost = self._lost_files.among([content_of(found) for found in files if found.file.digest])
+        missing = (found for found in files if found.file.problem or content_of(found) in lost)
         return {found.path.partition("/")[0] for found in missing}
 
     def _add_later_runs(self, workflow: Job, past: PastRun) -> tuple[set[str], list[str]]:

@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 import msgspec
 
 from engine.core.ids import ExecutionId, JobId
-from engine.files.store import Area, ContentId
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_records import RunStart, records_of
 from engine.history.queries.workflow_steps import steps_of
@@ -28,11 +27,6 @@ class RunFile(NamedTuple):
     namespace: str
     attempt: int
     file: StoredFile
-
-    @property
-    def content(self) -> ContentId:
-        """The ID of its content, which is valid only if the file was stored."""
-        return ContentId(Area.FILES, self.namespace, self.file.digest)
 
 
 class StepRun(NamedTuple):

@@ -133,7 +133,7 @@ def test_a_bad_file_affects_only_its_own_card(project, pages, monkeypatch):
     }
     command = f'{COPY}; ln -s good.png "$CHRONOS_FILES/link.png"'
     monkeypatch.setattr(results, "FILES_PER_PAGE", 20)
-    app = results_of(pages, leave_files(project, "bad", files, command))
+    app = results_of(pages, leave_files(project, "bad", files, command, succeeds=False))
     shown = unescaped_texts(app)
     assert shown.count("This file cannot be shown") == 5
     assert all(text in shown for text in ("is empty", "no preview", "was withheld, because"))
