@@ -62,7 +62,7 @@ def _subject(password: Password) -> str:
 
 def secret_hint(password: Password) -> str:
     """Return how to replace a password with a secret."""
-    store = "run chronosctl secret set NAME"
+    store = "run chronosctl config secret set NAME"
     if _VARIABLE.fullmatch(password.name):
         return f'{store}, and move it to env: {{{password.name}: "${{secret:NAME}}"}}'
     return f'{store}, add env: {{PASSWORD: "${{secret:NAME}}"}}, and write "$PASSWORD" in its place'
