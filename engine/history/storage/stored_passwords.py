@@ -5,6 +5,8 @@ from __future__ import annotations
 import duckdb
 import orjson
 
+from engine.history.export.files import mark_for_rewrite
+from engine.history.storage.schema import JOB_VERSIONS
 from engine.model.jobs.hidden_commands import without_passwords
 
 _VERSIONS_WITH_COMMANDS = """
@@ -28,3 +30,4 @@ def hide_stored_passwords(db: duckdb.DuckDBPyConnection) -> None:
         changed += [(new, row) for row, config in rows if (new := hidden_config(config)) != config]
     if changed:
         db.executemany("UPDATE job_versions SET config = ? WHERE rowid = ?", changed)
+        mark_for_rewrite(db, JOB_VERSIONS.name)  # users' SQL reads the exported files

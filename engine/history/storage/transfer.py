@@ -201,7 +201,10 @@ def _without_passwords(versions: pa.Table) -> pa.Table:
     """Hide the passwords in commands, which the peers and backups of 0.2.0 have in their rows."""
     import pyarrow as pa
 
+    received = versions.column("config").to_pylist()
+    configs = [*map(hidden_config, received)]
+    if configs == received:  # `pa.array` would import pandas
+        return versions
     field = versions.schema.field("config")
-    configs = [hidden_config(config) for config in versions.column("config").to_pylist()]
     position = versions.schema.get_field_index("config")
     return versions.set_column(position, field, pa.array(configs, field.type))

@@ -3,6 +3,7 @@
 import pytest
 
 from app.writes import jobs as job_writes
+from engine.history.export.files import REWRITE_MARKER_PREFIX
 from engine.history.storage.stored_passwords import hide_stored_passwords
 from tests.kit.adopted_machine import AdoptedMachine
 
@@ -133,3 +134,5 @@ async def test_the_versions_that_an_earlier_release_recorded_are_hidden(
         db.execute("UPDATE job_versions SET config = replace(config, '***', ?)", [PASSWORD])
         hide_stored_passwords(db)
         assert db.execute("SELECT config FROM job_versions").fetchall() == hidden
+        marks = db.execute("SELECT name FROM derived").fetchall()
+        assert (f"{REWRITE_MARKER_PREFIX}job_versions",) in marks
