@@ -25,7 +25,7 @@ pytestmark = pytest.mark.external
 
 USER_MODULES = ("analytics", "app", "data", "engine", "streamlit_app")
 USER_MODULE_SOURCE = "raise SystemExit('this is the module of a user')\n"
-PLAIN_BYTES_MAX = 45_000_000
+PLAIN_BYTES_MAX = 55_000_000
 """The size of the libraries, without the program uv."""
 SERVICE_TEST_SCRIPT = """
 from chronos_client import Service

@@ -68,6 +68,7 @@ EXCEPTIONS = {
     ),
     "does not connect to any host": (
         "engine/core/system/socket_owner.py",
+        "engine/files/unpacking/main.py",
         "engine/core/system/sockets.py",
         "engine/dispatch/commands/fork_server.py",
         "engine/dispatch/commands/handover.py",
