@@ -17,6 +17,11 @@ def _has_content(node: NodeContext) -> bool:
     return node.dispatch.contents.is_in_use or any(report.has_logs for report in reports)
 
 
+def _has_working_folders(node: NodeContext) -> bool:
+    """An attempt whose folder could not be recorded may have left content nevertheless."""
+    return node.view.has_working_folders or (node.data_dir / "working-folders").exists()
+
+
 FEATURE = Feature(
     requires=("executions", "work"),
     routes=(
@@ -39,7 +44,7 @@ FEATURE = Feature(
             "folder-maintenance",
             "folder_maintenance:FolderMaintenance",
             on="every node",
-            when=lambda node: node.view.has_working_folders,
+            when=_has_working_folders,
         ),
     ),
     setup="wiring:setup",

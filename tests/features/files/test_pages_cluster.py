@@ -265,9 +265,10 @@ def test_code_is_shown_compared_and_marked(project, pages, tmp_path, monkeypatch
 
 def test_saving_the_form_keeps_a_jobs_code(project, pages):
     run = leave_files(project, "edited", {"a.txt": "a"})
+    project.ctl("job", "set", "edited", "fresh=true")
     app = pages.open("jobs.editor", id=run["job_id"])
     assert not app.warning
     (schedule,) = (field for field in app.text_input if field.label == "Schedule")
     press(schedule.set_value("@monthly").run(), "Save")
     saved = pages.client.jobs.read(run["job_id"])
-    assert (saved["schedule"], saved["code"]) == ("@monthly", run["code"])
+    assert (saved["schedule"], saved["code"], saved["fresh"]) == ("@monthly", run["code"], True)

@@ -203,3 +203,13 @@ def test_a_new_leader_attaches_to_the_job_which_keeps_its_code_and_files(
     assert run.lines()[1:3] == ["begun", "finished"]
     project.node = nodes.leader()
     assert project.files(result) == {"report": b"7 rows"}
+
+
+def test_what_a_job_writes_beside_its_code_is_there_for_its_next_run(nodes, add_job, tmp_path):
+    job = add_job('mkdir -p "new models"; echo trained >> "new models/m"; rm -f old; cat */*; ls')
+    project, document = editable(nodes, job, tmp_path / "project", code=".")
+    project.write({"old": "", "main.sh": ""})
+    project.apply(document)
+    project.succeed(job)
+    assert "trained\ntrained\nmain.sh\nnew models\n" in project.succeed(job)["response"]
+    assert "old" not in project.ctl("job", "folder", job).stdout
