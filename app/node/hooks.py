@@ -98,8 +98,8 @@ class NodeHooks:
     ) -> tuple[Document, TemplateSecrets]:
         return self.fill_template(document, stored, actor)
 
-    async def store_code_of(self, code: Code, namespace: str, source: str) -> None:
-        await self.store_code(code, namespace, source)
+    async def store_code_of(self, code: Code, namespace: str, source: str, folder_of: str) -> None:
+        await self.store_code(code, namespace, source, folder_of)
 
     def find_cluster_files(self) -> ClusterFiles | None:
         return self.cluster_files()

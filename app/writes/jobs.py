@@ -87,14 +87,15 @@ def refuse_template(
     raise InvalidDocument([Problem("template", "this node has no templates", "remove it")])
 
 
-StoreCode = Callable[[Code, str, str], Awaitable[None]]
+StoreCode = Callable[[Code, str, str, JobId], Awaitable[None]]
 """Function that makes code durable in a namespace, or raises.
 
-Its last argument is the namespace that has the code so far.
+Its last arguments are the namespace that has the code so far, and the job whose working folder the
+code must fit, or "".
 """
 
 
-async def refuse_code(code: Code, namespace: str, source: str) -> None:
+async def refuse_code(code: Code, namespace: str, source: str, folder_of: JobId) -> None:
     raise InvalidDocument([Problem("code", "this node cannot store code", "remove it")])
 
 
@@ -194,7 +195,7 @@ class Jobs:
         if any(map(_may_have_code, documents)):
             specs = [new.spec for new in (await asyncio.to_thread(create)).jobs]
             for code, namespace in {(spec.code, spec.namespace) for spec in specs if spec.code}:
-                await self.store_code(code, namespace, namespace)
+                await self.store_code(code, namespace, namespace, "")
         ids = await self._proposer.decide(create, actor, request_id)
         return [known_job(self._view, new) for new in ids]
 
@@ -330,7 +331,7 @@ class Jobs:
         if spec.code and (spec.namespace, spec.code) != (job.namespace, job.spec.code):
             is_moved = spec.code == job.spec.code
             source = job.namespace if is_moved else spec.namespace
-            await self.store_code(spec.code, spec.namespace, source)
+            await self.store_code(spec.code, spec.namespace, source, "" if spec.fresh else job.id)
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted

@@ -6,6 +6,7 @@ compression, it can neither reach out of its folder nor expand beyond its own si
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import tarfile
@@ -18,6 +19,7 @@ from typing import BinaryIO, Final, NamedTuple
 
 from engine.core import limits
 from engine.core.errors import CorruptData
+from engine.core.ids import Instant
 from engine.files.names import name_problem
 from engine.files.store import CHUNK_BYTES
 
@@ -85,13 +87,15 @@ class CodeArchive:
         folder: Path,
         owner: tuple[int, int] | None = None,
         members: Mapping[str, Member] | None = None,
+        modified_us: Instant = 0,
     ) -> None:
         """Write all or some files into an empty folder that no other user can change meanwhile."""
         members = self.members if members is None else members
         # Clocks tick only every few milliseconds, so the present time could hide a quick change.
-        earlier_s = time.time() - 2
+        earlier_s = min(modified_us // 1_000_000 or math.inf, time.time() - 2)
         for parent in sorted(_folders_of(members)):
             (folder / parent).mkdir()
+            (folder / parent).chmod(0o755)  # whatever the umask
             if owner:
                 os.chown(folder / parent, *owner)
         for member in members.values():
@@ -102,6 +106,7 @@ class CodeArchive:
             with open(os.open(f"{folder}/{member.name}", flags, mode), "wb") as file:
                 file.writelines(self.chunks(member))
                 file.flush()
+                os.fchmod(file.fileno(), mode)
                 os.utime(file.fileno(), (earlier_s, earlier_s))
                 if owner:
                     os.fchown(file.fileno(), *owner)

@@ -1,4 +1,4 @@
-"""Tells by their names which files of a working folder are caches, and which are databases."""
+"""Tells by their names which files of a working folder are caches, logs, sources or databases."""
 
 from __future__ import annotations
 
@@ -21,6 +21,12 @@ _DBT_CACHE: Final = re.compile(
     r"|target/(compiled|run|[^/]+\.(json|msgpack|gpickle|html))"
 )
 _DATABASE_SUFFIXES: Final = (".db", ".ddb", ".duckdb", ".sqlite", ".sqlite3")
+_LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
+_REPLACEABLE_SUFFIXES: Final = (
+    *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js", ".md", ".lock"),
+    *(".yaml", ".yml", ".toml", ".ini", ".cfg", ".conf"),
+    *(".html", ".pdf", ".png", ".jpg", ".svg"),
+)
 
 
 class ToolCaches:
@@ -57,3 +63,17 @@ def folders_above(path: str) -> list[str]:
 def is_database(path: str) -> bool:
     """Return whether a file is one that runs add to, so that losing it is never harmless."""
     return path.lower().endswith(_DATABASE_SUFFIXES)
+
+
+def is_log(path: str) -> bool:
+    """Return whether a file is a program's log, which every step appends to and none reads.
+
+    >>> is_log("logs/etl.log.2"), is_log("catalog")
+    (True, False)
+    """
+    return _LOG.fullmatch(path) is not None
+
+
+def is_replaceable(path: str) -> bool:
+    """Return whether a file is a source, a setting or a rendering, in which no data adds up."""
+    return is_log(path) or path.lower().endswith(_REPLACEABLE_SUFFIXES)

@@ -17,6 +17,7 @@ from msgspec import structs
 
 from engine.core.errors import CorruptData
 from engine.core.value import Value
+from engine.files.folder_contents import is_log
 from engine.files.names import name_problem
 from engine.files.store import SaveContent
 from engine.model.jobs.code import DIGEST
@@ -109,6 +110,7 @@ def merge(commits: Iterable[Iterable[Layer]]) -> Merged:
 
     The state machine records no two changes of the same file's version. What remains are steps
     that have each created a file of one name, such as `tmp.csv`. None of those is passed on.
+    Of a log, the last one is.
     """
     entries: Layer = {}
     contested: set[str] = set()
@@ -138,7 +140,8 @@ def _apply(entries: Layer, path: str, entry: Entry) -> bool:
         if current and current.version == entry.version:
             entries[path] = entry
         return True
-    if current and current.version not in (entry.replaces, entry.version):
+    is_unseen = current is not None and current.version not in (entry.replaces, entry.version)
+    if is_unseen and not is_log(path):
         return False
     if entry.kind is Kind.DELETED and not entry.code_digest:  # there is nothing left to hide
         entries.pop(path, None)

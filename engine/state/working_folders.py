@@ -6,7 +6,7 @@ in the entry that records its success, so a folder never has a part of a run.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -17,7 +17,10 @@ from engine.model.runs.working_folder import Commits, FolderChanges
 from engine.model.workflows.workflow import Graph
 
 FAILED_RUNS_MAX: Final = 3
-"""For how many of a job's latest failed runs the changes are retained."""
+"""For how many of a job's latest failed runs the changes are retained, whatever their size."""
+SMALL_RUNS_MAX: Final = 40
+SMALL_RUN_BYTES: Final = 64 << 20
+"""Smaller changes are retained for more runs, so that a month's repair can reuse its steps."""
 DELETED_JOB_US: Final = 30 * DAY_US
 """How long a deleted job's folder is retained, so that restoring the job brings it back."""
 
@@ -40,6 +43,8 @@ class RunFolder:
         layers: by step, in the order of their ends. A job without steps has only "".
         replaced: the fingerprints that its successful steps have replaced.
         taken: the fingerprints that other runs have committed since it began.
+        overtaken: once it has failed, its steps with a file that another run has changed too.
+        builds_on_success: whether it reuses steps whose changes are already part of its base.
     """
 
     base: Commits
@@ -47,6 +52,19 @@ class RunFolder:
     layers: dict[str, list[AttemptLayer]] = field(default_factory=dict)
     replaced: dict[int, None] = field(default_factory=dict)
     taken: dict[int, None] = field(default_factory=dict)
+    overtaken: dict[str, None] = field(default_factory=dict)
+    builds_on_success: bool = False
+
+    @property
+    def size_bytes(self) -> int:
+        return sum(layer.changes.size_bytes for layers in self.layers.values() for layer in layers)
+
+    def note_commit(self, fingerprints: Mapping[int, None]) -> None:
+        """Note the steps of this failed run that cannot be reused after another run's changes."""
+        for step in self.layers:
+            own = (key for layer in self.successes([step]) for key in layer.changes.fingerprints)
+            if any(key in fingerprints for key in own):
+                self.overtaken[step] = None
 
     def add(self, step: str, layer: AttemptLayer) -> None:
         self.layers.setdefault(step, []).append(layer)
@@ -95,13 +113,27 @@ class JobFolder:
         return self.open[run]
 
     def outdated_steps(self, run: ExecutionId) -> Collection[str]:
-        """Return the steps of an ended run that must not be reused, as the folder has moved on.
+        """Return the steps of an ended run that must not be reused.
 
-        Their files may have been replaced by those of another day since.
+        Another run has changed their files since, so those are of another day, or lack its rows.
         """
         failed = self.failed.get(run)
-        is_current = run == self.last_run or (failed and failed.version == self.version)
-        return () if is_current else [*self.writers]
+        if run == self.last_run:
+            return ()
+        if failed is None or (failed.builds_on_success and failed.version != self.version):
+            return [*self.writers]  # it is not known what they changed
+        return [*failed.overtaken]
+
+    def retain(self, run_id: ExecutionId, run: RunFolder) -> None:
+        """Keep the changes of a failed run, and drop those of old ones."""
+        run.note_commit(run.taken)
+        run.replaced, run.taken = {}, {}
+        self.failed.pop(run_id, None)
+        self.failed[run_id] = run
+        for age, (key, failed) in enumerate(reversed([*self.failed.items()]), 1):
+            is_small = failed.size_bytes <= SMALL_RUN_BYTES
+            if age > (SMALL_RUNS_MAX if is_small else FAILED_RUNS_MAX):
+                del self.failed[key]
 
     def layers(self) -> set[str]:
         """Return the hashes of all layers that it needs."""

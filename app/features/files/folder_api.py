@@ -17,17 +17,19 @@ from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import ApiRouter, check, needs
 from app.features.executions.queries import find_execution
 from app.features.files.copier import ContentGone
+from app.features.files.node_files import NodeFiles
 from app.features.files.schemas import ClearedFolder, FolderFile, WorkingFolder
 from app.features.files.transfers import BINARY, DOWNLOAD, DOWNLOAD_HEADERS
 from app.features.files.working_folders import WorkingFolders
+from app.node.context import NodeContext
 from app.writes.gate import Gate
 from engine.core.clock import rfc3339
 from engine.core.ids import JobId
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.store import CHUNK_BYTES
 from engine.model.jobs.job import Job
+from engine.model.runs.working_folder import MergedCommits
 from engine.state.messages.working_folders import ClearWorkingFolder
-from engine.state.working_folders import FAILED_RUNS_MAX
 
 router = ApiRouter(prefix="/api/v1/jobs", needs="execution:read", tags=["jobs"])
 
@@ -46,8 +48,10 @@ class FolderWrites:
     def __init__(self, gate: Gate):
         self._proposer = gate.proposer
 
-    async def clear(self, job_id: JobId, *, actor: str, request_id: str) -> None:
-        await self._proposer.propose(ClearWorkingFolder(id=job_id), actor, request_id)
+    async def clear(
+        self, job_id: JobId, rest: MergedCommits | None, *, actor: str, request_id: str
+    ) -> None:
+        await self._proposer.propose(ClearWorkingFolder(id=job_id, rest=rest), actor, request_id)
 
 
 def _job(request: Request, ref: str) -> Job:
@@ -63,7 +67,7 @@ async def _entries(request: Request, job: Job, run: str, *, before: bool) -> Lay
         await find_execution(services_of(request), run)  # it may have run in another namespace
         failed = node.view.failed_run_commits(job.id, run, with_failures=not before)
         if failed is None:
-            hint = f"only those of a job's {FAILED_RUNS_MAX} latest failed runs are"
+            hint = "only those of a job's latest failed runs are"
             raise Refusal("NOT_FOUND", f"no changes of the run {run} are retained; {hint}")
         commits = failed
     try:
@@ -124,9 +128,27 @@ def _chunks(path: Path, entry: Entry) -> Iterator[bytes]:
 
 @router.delete("/{ref:jobref}/folder", responses=errors(400, 404, 409, 503))
 @needs("job:delete")
-async def clear_working_folder(request: Request, ref: str, key: Key) -> Reply[ClearedFolder]:
+async def clear_working_folder(
+    request: Request,
+    ref: str,
+    key: Key,
+    name: Annotated[str, Query(description="Delete only this file.")] = "",
+) -> Reply[ClearedFolder]:
     """Delete what runs have left in a job's working folder. Its next run starts with its code."""
     services = services_of(request)
     job = find_job(services, ref)
-    await services.gate.writer(FolderWrites).clear(job.id, actor=actor_of(request), request_id=key)
+    check(request, "job:delete", job.namespace)
+    rest = await _store_without(node_of(request), job, name) if name else None
+    writes = services.gate.writer(FolderWrites)
+    await writes.clear(job.id, rest, actor=actor_of(request), request_id=key)
     return answer({"job_id": job.id})
+
+
+async def _store_without(node: NodeContext, job: Job, name: str) -> MergedCommits:
+    """Put a state of a job's folder that lacks one file on a majority of the nodes."""
+    folders, commits = node.get(WorkingFolders), node.view.folder_commits(job.id)
+    if name not in (await folders.state(job.id, commits)).entries:
+        raise not_found("file", name, "list the working folder to see its files")
+    rest = await folders.merged_without(job.id, commits, name)
+    await node.get(NodeFiles).secure(dict.fromkeys(await folders.content(job.id, [rest.layer])))
+    return rest

@@ -26,24 +26,24 @@ def folder(
         Path | None, typer.Option(help="Save the file, or all files, in this folder.")
     ] = None,
     run: Annotated[str, typer.Option(help="Show the folder as this failed run left it.")] = "",
-    clear: Annotated[bool, typer.Option("--clear", help="Delete all of its files.")] = False,
+    clear: Annotated[bool, typer.Option("--clear", help="Delete the file, or all files.")] = False,
     yes: Yes = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List, print, save or delete the files that runs have left in a job's working folder."""
-    if clear and (name or to or run):
-        raise typer.BadParameter("deletes all files, so it stands alone", param_hint="--clear")
+    if clear and (to or run):
+        raise typer.BadParameter("cannot be combined with --to or --run", param_hint="--clear")
     path = f"/api/v1/jobs/{job_ref(ref)}/folder"
     with connected(context) as client:
-        if name and to is None:
+        if name and to is None and not clear:
             print_download(client, f"{path}/download", {"name": name, "run": run})
             return
         listed: types.WorkingFolder = client.request("GET", path, {"run": run})
         names = [name] if name else [file["name"] for file in listed["files"]]
         if clear:
             confirm(f"Delete {counted(len(names), 'file')} of {ref}?", yes=yes)
-            client.jobs.clear_working_folder(job_ref(ref))
-            print_notice(f"the next run of {ref} starts with nothing but its code")
+            client.jobs.clear_working_folder(job_ref(ref), name=name)
+            print_notice(f"{counted(len(names), 'file')} deleted")
         elif to is not None:
             for each in names:
                 chunks = client.download(f"{path}/download", {"name": each, "run": run})

@@ -27,6 +27,7 @@ from engine.model.jobs.code import DIGEST
 from engine.model.runs.report import StoredFile
 from engine.model.runs.tables import table_format
 from engine.model.runs.working_folder import Commits, FolderChanges
+from engine.model.workflows.workflow import workflow_id
 
 HISTORY_WAIT_S: Final = 8.0
 NOT_UPGRADED: Final = "no files are stored until all nodes are upgraded"
@@ -96,6 +97,9 @@ class NodeFiles:
     async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
         if not (request.execution.part or request.job.spec.depends_on):
             return ()
+        view = self._node.view
+        if view.has_working_folders and (job := view.job(workflow_id(request.job.id))):
+            await self._folders.check_upstream_data(job)
         return await asyncio.to_thread(self._find_upstream, request)
 
     def _find_upstream(self, request: Request) -> tuple[UpstreamFile, ...]:

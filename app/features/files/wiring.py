@@ -17,10 +17,15 @@ if TYPE_CHECKING:
 
 
 def setup(node: NodeContext) -> None:
-    async def store_code(code: Code, namespace: str, source: str) -> None:
-        from app.features.files.copier import ContentCopier
+    async def store_code(code: Code, namespace: str, source: str, folder_of: str) -> None:
+        from app.features.files.copier import ContentCopier, ContentGone
+        from app.features.files.working_folders import WorkingFolders
+        from engine.files.store import Area, ContentId
 
         await node.get(ContentCopier).store_code(code, namespace, source)
+        stored = ContentId(Area.CODE, namespace, code.digest)
+        with suppress(ContentGone):  # the job's runs fail with that cause
+            await node.get(WorkingFolders).check_new_code(folder_of, stored)
 
     def cluster_files() -> ClusterFiles:
         from app.features.files.node_files import NodeFiles

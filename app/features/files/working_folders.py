@@ -13,10 +13,15 @@ import structlog
 
 from app.features.files.copier import ContentCopier
 from app.node.context import NodeContext
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, InvalidDocument, Problem
 from engine.core.ids import JobId
+from engine.dispatch.commands.folder_start import FolderStart
+from engine.dispatch.commands.launch import Refused
+from engine.files.code_archive import open_archive
+from engine.files.folder_contents import is_replaceable
 from engine.files.folder_layers import (
     PACK_BYTES,
+    Kind,
     Layer,
     Merged,
     Packer,
@@ -27,6 +32,7 @@ from engine.files.folder_layers import (
     read_state,
 )
 from engine.files.store import Area, ContentId
+from engine.model.jobs.job import Job
 from engine.model.runs.working_folder import Commits, MergedCommits
 
 log = structlog.get_logger(__name__)
@@ -78,13 +84,55 @@ class WorkingFolders:
         commits = self._node.view.folder_commits(job_id)
         if sum(map(len, commits)) <= 1:
             return None
+        with suppress(OSError):  # on a full disk, the layers stay as they are
+            return await self.merged_without(job_id, commits, "")
+        return None
+
+    async def merged_without(self, job_id: JobId, commits: Commits, path: str) -> MergedCommits:
+        """Store some commits as one layer that lacks a path. It also raises `OSError`."""
         layer = as_first_layer((await self.state(job_id, commits)).entries)
+        layer.pop(path, None)
         packs = {entry.pack for entry in layer.values() if entry.pack and entry.size}
         paths = {pack: await self.path(job_id, pack) for pack in packs}
-        with suppress(OSError):  # on a full disk, the layers stay as they are
-            digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths)
-            return MergedCommits(commits=commits, layer=digest)
-        return None
+        digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths)
+        return MergedCommits(commits=commits, layer=digest)
+
+    async def check_new_code(self, job_id: JobId, code: ContentId) -> None:
+        """Raise `InvalidDocument` if stored code would replace data that the job has written."""
+        if not (commits := self._node.view.folder_commits(job_id)):
+            return
+        merged = await self.state(job_id, commits)
+
+        def check() -> None:
+            with open_archive(self._store.path(code)) as archive:
+                FolderStart(archive, merged)
+
+        try:
+            await asyncio.to_thread(check)
+        except Refused as refusal:
+            raise InvalidDocument([Problem("code", str(refusal))]) from None
+
+    async def check_upstream_data(self, job: Job) -> None:
+        """Refuse a job that would read its code's copy of data that an upstream job changes.
+
+        On a laptop, the scripts of a project share such a file. Here, each job has its own.
+        """
+        view, code = self._node.view, job.spec.code
+        for upstream in filter(None, map(view.job, job.spec.depends_on)):
+            commits = view.folder_commits(upstream.id)
+            if not (code and commits and upstream.namespace == job.namespace):
+                continue
+            entries = (await self.state(upstream.id, commits)).entries
+            changed = {path for path, entry in entries.items() if entry.kind is Kind.FILE}
+            content = ContentId(Area.CODE, job.namespace, code.digest)
+            await self._copier.fetch(content)
+            packed = await asyncio.to_thread(_packed_files, self._store.path(content))
+            if shared := {path for path in changed & packed if not is_replaceable(path)}:
+                raise ChronosError(
+                    f"{upstream.name} has changed {min(shared)} in its own working folder, and "
+                    "this job would read the unchanged file in its code; make both steps of one "
+                    "workflow, or pass the data in $CHRONOS_FILES and list it in .chronosignore"
+                )
 
     def _store_merged(self, job_id: JobId, layer: Layer, packs: dict[str, Path]) -> str:
         def save(chunks: Iterable[bytes]) -> str:
@@ -108,3 +156,8 @@ class WorkingFolders:
 def _content_in(layer: Path) -> frozenset[str]:
     """Return the content to which a stored layer refers. A layer never changes."""
     return frozenset(content_of(decode_layer(layer.read_bytes())))
+
+
+def _packed_files(code: Path) -> set[str]:
+    with open_archive(code) as archive:
+        return {*archive.members}

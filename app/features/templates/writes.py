@@ -115,7 +115,7 @@ class TemplateWrites:
             Refused: this version is already published.
         """
         if template.code:
-            await self._gate.jobs.store_code(template.code, namespace, namespace)
+            await self._gate.jobs.store_code(template.code, namespace, namespace, "")
         command = structs.replace(
             self._command(template, text, namespace), is_demo=is_demo or UNSET
         )

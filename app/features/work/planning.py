@@ -467,6 +467,9 @@ class RepairPlanner:
         if resume.risks and not self._request.force:
             return LeftOut(work, "needs_force", resume.risks[-1])
         earlier = contexts_of(self._history, [run["id"]])[run["id"]]
+        if resume.outdated:
+            cause = "another run has changed the same files in the working folder"
+            item = structs.replace(item, reason=f"repeats {', '.join(resume.outdated)}: {cause}")
         return structs.replace(
             item,
             action=Action.RUN_AGAIN if item.action is Action.RUN_AGAIN else Action.RESUME,

@@ -274,5 +274,6 @@ def _preview(view: View, repair: Repair, now_us: Instant) -> schemas.RepairDetai
             elif not job.enabled and job.spec.has_schedule and item.context.cause.has_fire_time:
                 shown["reason"] = "runs although the job is disabled"
             elif item.checkpoint and item.checkpoint.steps:
-                shown["reason"] = f"reuses {', '.join(item.checkpoint.steps)}"
+                reused = f"reuses {', '.join(item.checkpoint.steps)}"
+                shown["reason"] = "; ".join(filter(None, (reused, item.reason)))
     return document

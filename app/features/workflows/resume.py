@@ -83,6 +83,7 @@ class ResumePlan(NamedTuple):
         risks: the work that could be done twice. If there is any, the user must consent.
         warnings: the steps that are reused although they have changed.
         inputs: the inputs that the new run overrides. UNSET stands for the default.
+        outdated: the successful steps that run again, because the working folder has moved on.
     """
 
     checkpoint: Checkpoint
@@ -90,6 +91,7 @@ class ResumePlan(NamedTuple):
     risks: list[str]
     warnings: list[str]
     inputs: Mapping[str, Any] = {}
+    outdated: Collection[str] = ()
 
 
 class ResumePlanner:
@@ -231,7 +233,8 @@ class ResumePlanner:
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changes.reasons
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
-        return ResumePlan(checkpoint, preview_steps(graph, checkpoint, reasons), risks, warnings)
+        steps = preview_steps(graph, checkpoint, reasons)
+        return ResumePlan(checkpoint, steps, risks, warnings, outdated=sorted(changes.outdated))
 
     def _steps_without_files(self, past: PastRun) -> set[str]:
         """Return the successful steps with a file that could not be stored, or has been lost."""

@@ -30,6 +30,7 @@ class StepChanges:
     Attributes:
         reasons: why each of these steps starts afresh.
         relisted: the finished fan-outs whose lists have changed. They keep their entries.
+        outdated: the finished steps whose files in the working folder another run has changed.
     """
 
     def __init__(
@@ -42,13 +43,13 @@ class StepChanges:
         self._done = [name for name in steps if work.outputs[name] and name not in work.marks]
         self.reasons = {name: reason for name in steps if (reason := self._change(name))}
         # The state machine would repeat these in any case, so a user cannot accept them.
-        self._outdated = [
+        self.outdated = [
             name
             for name in values.with_outdated_folder
             if work.outputs[name] and name not in work.marks
         ]
-        for name in self._outdated:
-            self.reasons.setdefault(name, "another run has changed the working folder since")
+        for name in self.outdated:
+            self.reasons.setdefault(name, "another run has changed its files in the working folder")
         self.relisted = [
             name
             for name in filter(work.is_complete, self._done)
@@ -108,7 +109,7 @@ class StepChanges:
             }
             affected |= self._readers_of(affected, nodes)
         decisions = [name for name in affected if nodes[name].type in ("condition", "approval")]
-        repeats = repeats_of(changed=[*decisions, *self._outdated])
+        repeats = repeats_of(changed=[*decisions, *self.outdated])
         return repeats._replace(steps=repeats.steps | computed_steps(self._graph, affected))
 
     def reuse_warnings(self, repeats: Repeats) -> list[str]:

@@ -2538,13 +2538,16 @@ class AsyncJobs(AsyncAsking):
         return result
 
     async def clear_working_folder(
-        self, ref: str, *, idempotency_key: str | None = None
+        self, ref: str, *, name: str | None = None, idempotency_key: str | None = None
     ) -> types.ClearedFolder:
         """Delete what runs have left in a job's working folder. Its next run starts with its
         code.
+
+        Args:
+            name: Delete only this file.
         """
         result: types.ClearedFolder = await self._asks(
-            "DELETE", f"/api/v1/jobs/{job_ref(ref)}/folder", key=idempotency_key
+            "DELETE", f"/api/v1/jobs/{job_ref(ref)}/folder", {"name": name}, key=idempotency_key
         )
         return result
 

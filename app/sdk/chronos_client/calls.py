@@ -2498,13 +2498,16 @@ class Jobs(Asking):
         return result
 
     def clear_working_folder(
-        self, ref: str, *, idempotency_key: str | None = None
+        self, ref: str, *, name: str | None = None, idempotency_key: str | None = None
     ) -> types.ClearedFolder:
         """Delete what runs have left in a job's working folder. Its next run starts with its
         code.
+
+        Args:
+            name: Delete only this file.
         """
         result: types.ClearedFolder = self._asks(
-            "DELETE", f"/api/v1/jobs/{job_ref(ref)}/folder", key=idempotency_key
+            "DELETE", f"/api/v1/jobs/{job_ref(ref)}/folder", {"name": name}, key=idempotency_key
         )
         return result
 

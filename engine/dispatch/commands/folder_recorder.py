@@ -15,7 +15,13 @@ from engine.core.english import abridged_list
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
-from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above, is_database
+from engine.files.folder_contents import (
+    CACHE_MARKERS,
+    ToolCaches,
+    folders_above,
+    is_database,
+    is_log,
+)
 from engine.files.folder_layers import SMALL_BYTES, Entry, Kind, Layer, Packer, encode_layer
 from engine.files.names import name_problem, printable
 from engine.files.store import SaveContent, chunks_of
@@ -133,7 +139,7 @@ class FolderRecorder:
             return False
         if not has_secret and redact(path, self._secrets) == path:
             return True
-        is_passed_on = path in self._start.stored and not path.endswith(".log")
+        is_passed_on = path in self._start.stored and not is_log(path)
         if is_passed_on or is_database(path):  # later runs would silently work on outdated data
             self.refuse(path, "it contains one of the run's secrets")
         else:
@@ -182,7 +188,7 @@ class FolderRecorder:
                 self._add_deletion(path)
         warnings = []
         if names := abridged_list([*map(self._shown, self._with_secrets)], NAMES_SHOWN):
-            warnings = [f"left out of the working folder, because of a secret in it: {names}"]
+            warnings.append(f"left out of the working folder, because of a secret in it: {names}")
         return RecordedFolder(self._changes() if self._layer else None, warnings)
 
     def skip_cache(self, folder: str) -> None:
@@ -225,7 +231,8 @@ class FolderRecorder:
             earlier = self._start.stored.get(path)
             had_file = path in self._start.code or (earlier and earlier.kind is not Kind.FOLDER)
             has_file = entry.kind in (Kind.FILE, Kind.LINK)
-            if entry.version == entry.replaces:  # only its time is new
+            is_only_touched = entry.version == entry.replaces
+            if is_only_touched or is_log(path):
                 continue
             if had_file or (has_file and is_database(path)):
                 replaced[path] = _fingerprint(path, entry)
@@ -237,6 +244,7 @@ class FolderRecorder:
         )
         return FolderChanges(
             layer=self._save([encode_layer(self._layer)]),
+            size_bytes=sum(entry.size for entry in self._layer.values()),
             replaced=tuple(replaced.values()),
             created=tuple(created.values()),
             names={fingerprints[path]: path for path in largest},

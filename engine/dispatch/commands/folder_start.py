@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import hashlib
+import shlex
 from collections.abc import Iterator
 
 from engine.core.english import abridged_list
 from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import CodeArchive, Member
-from engine.files.folder_contents import folders_above, is_database
+from engine.files.folder_contents import folders_above, is_replaceable
 from engine.files.folder_layers import Entry, Kind, Layer, Merged
 
 NAMES_SHOWN = 3
@@ -18,6 +19,7 @@ class FolderStart:
     """The files with which an attempt starts. Its methods block.
 
     A run's change hides the code's file of that name, until a person deploys another such file.
+    That one wins only if it is a source or a rendering.
 
     Attributes:
         entries: the merged layers, including the entries that are not applied.
@@ -25,7 +27,7 @@ class FolderStart:
         stored: the files, links and empty folders that come from the layers.
 
     Raises:
-        Refused: the code would replace a database that runs have changed.
+        Refused: the code would replace data that runs have written.
     """
 
     def __init__(self, archive: CodeArchive, merged: Merged):
@@ -63,11 +65,12 @@ class FolderStart:
     def _check(self) -> None:
         for path in self._superseded:
             entry = self.entries[path]
-            if is_database(path) and entry.digest not in ("", self.code_digest(path)):
+            has_other_data = entry.digest not in ("", self.code_digest(path))
+            if has_other_data and not is_replaceable(path):
                 raise Refused(
-                    f"the job's code would replace {path}, which earlier runs have written; to "
-                    "keep their data, list the file in .chronosignore and apply the job again, or "
-                    "to discard it, use chronosctl job folder --clear"
+                    f"the job's code would replace {path}, which its runs have written; to keep "
+                    "their data, list the file in .chronosignore and apply the job again, or to "
+                    f"discard it, use chronosctl job folder JOB {shlex.quote(path)} --clear"
                 )
         # Writing through a link could reach any file of the machine.
         leaves = {path for path, entry in self.stored.items() if entry.kind is not Kind.FOLDER}
@@ -88,9 +91,15 @@ class FolderStart:
             digest.update(chunk)
         return digest.hexdigest()
 
+    def warnings(self) -> Iterator[str]:
+        """Yield the attempt's warnings about files that were not passed on to it."""
+        if names := abridged_list(self._contested, NAMES_SHOWN):
+            yield (
+                f"the working folder lacks {names}, because several parallel steps created a file "
+                "of that name; to pass it on, give each its own name, or set parallel: 1"
+            )
+
     def notices(self) -> Iterator[str]:
-        """Yield the lines for the attempt's log that say which files were not passed on."""
+        """Yield the lines for the attempt's log."""
         if names := abridged_list(self._superseded, NAMES_SHOWN):
             yield f"[the job's code replaces what earlier runs have left: {names}]"
-        if names := abridged_list(self._contested, NAMES_SHOWN):
-            yield f"[left out of the working folder, because several steps created it: {names}]"

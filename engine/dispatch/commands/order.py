@@ -62,6 +62,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     With `tolerates_gaps`, it is only searched, so the command is not repeated if a part is lost.
     `merges_streams` sends both streams through one pipe, which keeps their exact order.
     `dates` has the variables for the run's date and period. `code` is the hash of the job's code.
+    `code_us` is the time that its files get, so that `make` does not take them for new each day.
     `upstream` is None unless the command reads the files of earlier work.
     `folder` is what its working folder starts with, or None if its changes are not kept.
     `cron_root` is set for a fire time of an adopted line, to the root directory of its machine.
@@ -90,6 +91,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     tolerates_gaps: bool = False
     dates: dict[str, str] = {}
     code: str = ""
+    code_us: Instant = 0
     upstream: tuple[UpstreamFile, ...] | None = None
     folder: Commits | None = None
     cron_root: str = ""
@@ -286,6 +288,7 @@ def order_of(request: Request) -> Order:
         tolerates_gaps=request.discards_output and not reads_body(spec),
         dates=_date_variables(request, options.get("env") or {}),
         code=spec.code.digest if spec.code else "",
+        code_us=request.job.updated_at if spec.code else 0,
         may_leave_processes=not (spec.code or execution.part),
         is_cron_line=as_cron and spec.retry_policy.max_attempts == 1,
         written_command=spec.target.options["run"] if "sendmail" in options else "",

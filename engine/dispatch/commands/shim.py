@@ -210,8 +210,8 @@ class Shim:
         }
 
     def _has_processes(self) -> bool:
-        """Return whether any of the command's processes is left after the first has ended."""
-        return self._reap() if self._is_subreaper else bool(descendants(os.getpid()))
+        """Return whether the command may have left a process. Only a subreaper knows that."""
+        return self._reap() or not self._is_subreaper
 
     def _has_background(self) -> bool:
         """Return whether any of them is at work. One that has left the session is a daemon."""

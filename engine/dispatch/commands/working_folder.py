@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, TypeAlias
 import msgspec
 
 from engine.core.errors import CorruptData
+from engine.core.ids import Instant
 from engine.dispatch.commands.folder_recorder import FolderRecorder, RecordedFolder
 from engine.dispatch.commands.folder_start import FolderStart
 from engine.dispatch.commands.launch import Account
@@ -55,9 +56,9 @@ class WorkingFolder:
         self._download, self._baseline = notes / "download", notes / "baseline"
 
     async def fill(
-        self, archive_path: Path, commits: Commits, fetch: Fetch, account: Account
-    ) -> list[str]:
-        """Write the code and the stored files into the empty folder, and return any notices.
+        self, archive_path: Path, code_us: Instant, commits: Commits, fetch: Fetch, account: Account
+    ) -> FolderStart:
+        """Write the code, with the time `code_us`, and the stored files into the empty folder.
 
         Raises:
             Refused: the stored files do not fit the code.
@@ -69,7 +70,7 @@ class WorkingFolder:
             return self._download.read_bytes()
 
         merged = await read_state(commits, read)
-        start = await asyncio.to_thread(self._unpack, archive_path, merged, account)
+        start = await asyncio.to_thread(self._unpack, archive_path, code_us, merged, account)
         by_content = defaultdict[str, Layer](dict)
         for path, entry in start.stored.items():
             by_content[entry.content][path] = entry
@@ -78,13 +79,15 @@ class WorkingFolder:
             await fetch(digest, self._download)
             await asyncio.to_thread(self._write_content, entries)
         await asyncio.to_thread(self._complete, archive_path, start, without_content, account)
-        return [*start.notices()]
+        return start
 
-    def _unpack(self, archive_path: Path, merged: Merged, account: Account) -> FolderStart:
+    def _unpack(
+        self, archive_path: Path, code_us: Instant, merged: Merged, account: Account
+    ) -> FolderStart:
         with open_archive(archive_path) as archive:
             start = FolderStart(archive, merged)
             owner = (account.uid, account.gid) if account.is_other_user else None
-            archive.unpack(self._folder, owner, start.code)
+            archive.unpack(self._folder, owner, start.code, code_us)
         for parent in {path.rpartition("/")[0] for path in start.stored}:
             (self._folder / parent).mkdir(parents=True, exist_ok=True)
         return start
@@ -117,6 +120,9 @@ class WorkingFolder:
             else:
                 (self._folder / path).touch()
         parents = {folder for path in start.stored for folder in folders_above(path)}
+        empty = (path for path, entry in start.stored.items() if entry.kind is Kind.FOLDER)
+        for path in (*parents, *empty):  # a node's own umask is stricter than a command's
+            (self._folder / path).chmod(0o755)
         for path in (*parents, *start.stored):
             hand_over(self._folder / path, account)
         for path, entry in start.stored.items():

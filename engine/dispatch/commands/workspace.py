@@ -33,6 +33,7 @@ from engine.model.targets.command import Command
 
 CODE_VARIABLE: Final = "CHRONOS_CODE"
 _SECTION: Final = "runs"
+_LASTING: Final = "jobs"
 _FOLDERS: Final = {FILES_VARIABLE: "files", UPSTREAM_VARIABLE: "upstream", CODE_VARIABLE: "code"}
 _NOTES: Final = "notes"
 """The suffix of the folder with what Chronos keeps about a working folder that lasts."""
@@ -87,10 +88,15 @@ class Workspace:
         self._account = account
         self._variables: list[str] = []
         """The variables whose folders exist."""
+        self._job_path: Path | None = None
+        """The working folder, while it is at its job's path."""
+        self._warnings: list[str] = []
         self.error = ""
         self.stack: Stack | None = None
 
     def _folder(self, variable: str) -> Path:
+        if variable == CODE_VARIABLE and self._job_path:
+            return self._job_path
         return Path(f"{self._base}.{_FOLDERS[variable]}")
 
     @property
@@ -115,6 +121,8 @@ class Workspace:
 
     def reopen(self) -> bool:
         """Take over the folders that exist, and return whether there are any."""
+        if (usual := self._folder(CODE_VARIABLE)).is_symlink():
+            self._job_path = usual.readlink()
         self._variables = [name for name in _FOLDERS if os.path.isdir(self._folder(name))]
         return bool(self._variables)
 
@@ -184,7 +192,8 @@ class Workspace:
     def _unpack(self, path: Path) -> None:
         folder, account = self._create(CODE_VARIABLE), self._account
         with open_archive(path) as archive:
-            archive.unpack(folder, (account.uid, account.gid) if account.is_other_user else None)
+            owner = (account.uid, account.gid) if account.is_other_user else None
+            archive.unpack(folder, owner, modified_us=self._order.code_us)
 
     async def _fill_working_folder(self, archive: Path, commits: Commits, log: LogWriter) -> None:
         from engine.dispatch.commands.working_folder import WorkingFolder  # few jobs have code
@@ -196,9 +205,39 @@ class Workspace:
                 raise unavailable("a part of its working folder", error) from error
 
         self._notes.mkdir(mode=0o700, exist_ok=True)
-        folder = WorkingFolder(self._create(CODE_VARIABLE), self._notes)
-        for notice in await folder.fill(archive, commits, fetch, self._account):
+        order, folder = self._order, WorkingFolder(self._create_lasting(), self._notes)
+        start = await folder.fill(archive, order.code_us, commits, fetch, self._account)
+        self._warnings = [*start.warnings()]
+        for notice in start.notices():
             log.notice(notice)
+
+    def _create_lasting(self) -> Path:
+        """Create the working folder at its job's own path, unless another attempt is there.
+
+        Programs store absolute paths, such as those of the files that they have processed. The
+        attempt's usual path is then a link, by which the next worker finds the folder.
+        """
+        self._release_job_path()  # an outage has interrupted the first try
+        path = self._area.section(_LASTING, self._account) / self._order.owner_in(Area.FOLDERS)
+        usual = self._folder(CODE_VARIABLE)
+        remove_tree(usual)
+        try:
+            path.mkdir(mode=0o700)
+        except FileExistsError:
+            return self._create(CODE_VARIABLE)
+        self._job_path = path
+        usual.symlink_to(path)
+        if CODE_VARIABLE not in self._variables:
+            self._variables.append(CODE_VARIABLE)
+        return path
+
+    def _release_job_path(self) -> None:
+        """Move the working folder to the attempt's own path, so the next step gets the job's."""
+        if path := self._job_path:
+            self._job_path = None
+            with suppress(OSError):  # the command has removed it
+                self._folder(CODE_VARIABLE).unlink(missing_ok=True)
+                path.rename(self._folder(CODE_VARIABLE))
 
     def _mounts(self) -> dict[str, Mount]:
         return {
@@ -222,6 +261,8 @@ class Workspace:
     async def with_files(self, ran: Ran, *, knows_secrets: bool) -> Ran:
         """Store what the command has left, and return its result with those files."""
         report = with_absent_upstream(ran.report, self._order.upstream or ())
+        if self._warnings:
+            report = report.with_warnings(*self._warnings)
         if self.error:
             report = report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
         if report is not ran.report:
@@ -279,6 +320,8 @@ class Workspace:
 
     def _leave(self, variable: str) -> str:
         """Keep a folder whose files are not stored, and return the words that say where it is."""
+        if variable == CODE_VARIABLE:
+            self._release_job_path()
         folder = self._folder(variable)
         with suppress(OSError):  # on a full disk, it stays where it is until the next start
             folder = self._area.keep_unstored(folder, self._order.job_id, self._account)
@@ -287,6 +330,7 @@ class Workspace:
 
     def remove_soon(self) -> None:
         """Delete the folders in the background, once the caller has recorded the result."""
+        self._release_job_path()
         folders = [*map(self._folder, self._variables)]
         if self._order.folder is not None:
             folders.append(self._notes)
@@ -330,8 +374,13 @@ class Workspaces:
         """Delete the workspaces of all attempts but the `running` ones. This blocks."""
         for root in self.area.roots:
             with suppress(OSError):
-                folders = (root / _SECTION).iterdir()
+                folders = [*(root / _SECTION).iterdir()]
+                links = [folder for folder in folders if folder.is_symlink()]
+                in_use = {link.readlink() for link in links if link.stem in running}
+                for link in (link for link in links if link.stem not in running):
+                    link.unlink()
                 _remove_all([folder for folder in folders if folder.stem not in running])
+                _remove_all({*(root / _LASTING).iterdir()} - in_use)
 
 
 def check_upstream(files: Iterable[UpstreamFile]) -> None:

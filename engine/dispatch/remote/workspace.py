@@ -136,7 +136,12 @@ class RemoteWorkspace:
         async with self._folder_start(code) as start:
             for name, size, is_executable, offset in start.code.values():
                 part = FilePart(code, size, offset)
-                upload.add_file(f"{self._code_folder}/{name}", part, is_executable=is_executable)
+                upload.add_file(
+                    f"{self._code_folder}/{name}",
+                    part,
+                    is_executable=is_executable,
+                    modified_s=self._order.code_us // SECOND_US,
+                )
             paths = {each: await self._folder_content(each) for each in content_of(start.stored)}
             add_stored(upload, start, paths)
 
@@ -187,7 +192,7 @@ class RemoteWorkspace:
             raise ConnectionError(str(error)) from None
         except (ChronosError, Refused) as error:
             raise Refusal(str(error)) from None
-        report = results.report.with_warnings(*warnings)
+        report = results.report.with_warnings(*start.warnings(), *warnings)
         return structs.replace(results, report=report, folder=changes, storage_error=folder.problem)
 
     async def _read(

@@ -2,7 +2,7 @@
 -- Unless $digests is null, only the files with one of its comma-separated hashes count.
 WITH RECURSIVE owners(run) AS (
     SELECT execution_id FROM run_files
-    WHERE digest IS NOT NULL AND ($digests::VARCHAR IS NULL OR digest IN (SELECT unnest(string_split($digests, ','))))
+    WHERE digest IS NOT NULL AND ($digests::VARCHAR IS NULL OR digest IN (SELECT unnest(string_split($digests::VARCHAR, ','))))
     UNION
     SELECT run_id FROM workflow_steps JOIN owners ON execution_id = run
 )

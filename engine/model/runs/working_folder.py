@@ -23,10 +23,12 @@ class FolderChanges(Value, frozen=True, kw_only=True):
     """What an attempt has changed in its working folder.
 
     A fingerprint stands for a path in the version that the attempt found. Two attempts with a
-    fingerprint in common did not see each other's change, so keeping both would lose one.
+    fingerprint in common did not see each other's change, so keeping both would lose one. Logs
+    have none, because they must neither fail parallel steps nor make a repair repeat a step.
 
     Attributes:
         layer: the hash of the list of changes.
+        size_bytes: the total size of the changed files.
         replaced: the fingerprints of the files that it changed or deleted, and of new databases.
         created: the fingerprints of its other new files.
         names: the paths of the largest of all these, by fingerprint, for messages.
@@ -34,7 +36,12 @@ class FolderChanges(Value, frozen=True, kw_only=True):
     """
 
     layer: str
+    size_bytes: int = 0
     replaced: tuple[int, ...] = ()
     created: tuple[int, ...] = ()
     names: dict[int, str] = field(default_factory=dict)
     merged: MergedCommits | None = None
+
+    @property
+    def fingerprints(self) -> tuple[int, ...]:
+        return *self.replaced, *self.created

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from engine.core.ids import JobId
-from engine.model.runs.working_folder import Commits
+from engine.model.runs.working_folder import Commits, MergedCommits
 from engine.state.messages import Command, Event
 
 
 class ClearWorkingFolder(Command, frozen=True, kw_only=True):
-    """Delete what runs have left in a job's working folder."""
+    """Delete what runs have left in a job's working folder, apart from the files in `rest`."""
 
     ABOUT = "id"
     LEVEL = 8
@@ -17,6 +17,7 @@ class ClearWorkingFolder(Command, frozen=True, kw_only=True):
     JOB = "id"
 
     id: JobId
+    rest: MergedCommits | None = None
 
 
 class RestoreWorkingFolder(Command, frozen=True, kw_only=True):

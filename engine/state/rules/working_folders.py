@@ -22,7 +22,6 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 from engine.state.working_folders import (
     DELETED_JOB_US,
-    FAILED_RUNS_MAX,
     AttemptLayer,
     JobFolder,
     RunFolder,
@@ -75,7 +74,7 @@ def _first_conflict(
 ) -> str:
     """Return the name of a file whose version others have replaced too, or ""."""
     for changes in all_changes:
-        own = (*changes.replaced, *(changes.created if with_created else ()))
+        own = changes.fingerprints if with_created else changes.replaced
         if shared := {fingerprint for fingerprint in own if fingerprint in others}:
             names = (name for fingerprint, name in changes.names.items() if fingerprint in shared)
             return min(names, default="a file")
@@ -93,7 +92,7 @@ def record_attempt(state: State, execution: Execution, result: AttemptResult) ->
             run=execution.id, changes=changes, is_success=is_success, ended_us=state.now
         )
         folder.open_run(run_id).add(step, layer)
-        if step and is_success:
+        if step and is_success and changes.fingerprints:
             folder.writers[step] = None
         if result.folder.merged:
             _use_merged(state, job_id, result.folder.merged)
@@ -105,11 +104,7 @@ def record_attempt(state: State, execution: Execution, result: AttemptResult) ->
     if is_success:
         _commit(state, job_id, run_id, run)
     elif run.layers or execution.id in state.flows:
-        folder.failed.pop(run_id, None)
-        run.replaced, run.taken = {}, {}
-        folder.failed[run_id] = run
-        for outdated in [*folder.failed][:-FAILED_RUNS_MAX]:
-            del folder.failed[outdated]
+        folder.retain(run_id, run)
 
 
 def _running(state: State, job_id: JobId) -> list[ExecutionId]:
@@ -132,10 +127,12 @@ def _commit(state: State, job_id: JobId, run_id: ExecutionId, run: RunFolder) ->
     folder.failed.pop(run_id, None)
     if not (changes := [layer.changes for layer in run.successes()]):
         return
-    fingerprints = {key: None for each in changes for key in (*each.replaced, *each.created)}
+    fingerprints = {key: None for each in changes for key in each.fingerprints}
     for other in _running(state, job_id):
         if other != run_id:
             folder.open_run(other).taken |= fingerprints
+    for failed in folder.failed.values():
+        failed.note_commit(fingerprints)
     folder.commits = (*folder.commits, tuple(each.layer for each in changes))
     folder.version += 1
     folder.last_run = run_id
@@ -144,21 +141,26 @@ def _commit(state: State, job_id: JobId, run_id: ExecutionId, run: RunFolder) ->
 def continue_folder(state: State, execution: Execution, workflow: Job, flow: Flow) -> None:
     """Give a retried or resumed workflow run the changes of the steps that it reuses.
 
-    If another run has changed the folder since, the steps that write to it run again instead.
+    A step whose files another run has changed since runs again instead.
     """
     folder = state.folders[workflow.id]
     earlier = execution.id if execution.attempt > 1 else flow.resumes
     reused = {*flow.known, *flow.known_entries, *flow.items}.difference(flow.marks)
-    if outdated := reused.intersection(folder.outdated_steps(earlier)):
-        _repeat(flow, workflow, outdated, reused)
-    elif failed := folder.failed.get(earlier):
-        for step in filter(reused.__contains__, failed.layers):
-            for layer in failed.successes([step]):
-                folder.open_run(execution.id).add(step, structs.replace(layer, ended_us=0))
-
-
-def _repeat(flow: Flow, workflow: Job, outdated: set[str], reused: set[str]) -> None:
+    outdated = reused.intersection(folder.outdated_steps(earlier))
     repeated = graph_of(workflow).with_descendants(outdated) & reused
+    _repeat(flow, workflow, repeated)
+    reused -= repeated
+    failed = folder.failed.get(earlier)
+    if reused and (earlier == folder.last_run or (failed and failed.builds_on_success)):
+        folder.open_run(execution.id).builds_on_success = True
+    if failed is None:
+        return
+    for step in filter(reused.__contains__, failed.layers):
+        for layer in failed.successes([step]):
+            folder.open_run(execution.id).add(step, structs.replace(layer, ended_us=0))
+
+
+def _repeat(flow: Flow, workflow: Job, repeated: set[str]) -> None:
     for results in (flow.known, flow.known_entries, flow.items, flow.sub_runs):
         for name in repeated:
             results.pop(name, None)
@@ -187,8 +189,14 @@ def clear(state: State, command: ClearWorkingFolder, context: Context) -> Decisi
     if _running(state, command.id):
         message, hint = "a run is using the working folder", "wait for its end, or cancel it"
         return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
-    if command.id in state.folders:
-        yield WorkingFolderReset(job_id=command.id)
+    if (folder := state.folders.get(command.id)) is None:
+        return Accepted()
+    if command.rest and command.rest.commits != folder.commits:
+        message = "a run has just changed the working folder"
+        return Rejected(code="CONFLICT", message=message, field="id", hint="try again")
+    yield WorkingFolderReset(
+        job_id=command.id, commits=((command.rest.layer,),) if command.rest else ()
+    )
     return Accepted()
 
 

@@ -41,6 +41,9 @@ UNFILTERED_MEMBERS = frozenset(
         "replaced_level",
         *("has_earlier_period_open", "has_run_to_recheck", "period_needs"),  # for the scheduler
         "awaits_conversion",
+        # These give only hashes and step names, of a job that the caller has looked up.
+        *("has_working_folders", "folder_commits", "commits_for", "failed_run_commits"),
+        *("steps_with_outdated_folder", "retained_layers"),
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),
         *("identity", "identities", "rules"),
         # Like `fires_of`, for a job that the caller has already found:

@@ -45,6 +45,7 @@ SUGGESTS_TIME = re.compile(
 NOT_TIMES = {
     *("event tail --after", "job canary start --after", "job explain --window-start"),
     *("run debug --to", "run files --to", "try --to", "run timeline --by", "cluster transfer --to"),
+    "job folder --to",
     *("access owner transfer --from", "access owner transfer --to"),
     *("config repository promote --from", "insight recommend plan --hours"),
 }

@@ -66,7 +66,7 @@ PLAIN_TEXT = {
     "region": "country",
     "report": "queries.parameters queries.title queries.text queries.table period",
     "repository": "url branch path interval signers",
-    "retention": "keep rules.keep incidents keep_on_nodes",
+    "retention": "keep rules.keep results rules.results incidents keep_on_nodes",
     "role": "permissions denied not_own",
     "rota": "turn since",
     "rule": "done_by longer_than quiet escalate_after remind_every runbook attach",

@@ -175,9 +175,52 @@ def test_a_repair_repeats_a_step_whose_files_another_day_has_replaced(project, t
     project.repair("repeated", "--date", day(2))
     preview = project.ctl("workflow", "resume", "repeated", failed["id"], "--dry-run").output
     assert "working folder" in preview
+    preview = project.ctl("repair", "repeated", "--since", "5d", "--dry-run").output
+    assert "repeats extract" in preview
     project.repair("repeated", "--since", "5d")
     assert (tmp_path / "published").read_text() == f"{day(2)} {day(2)}\n{day(3)} {day(3)}\n"
     assert stored(project, "repeated", "all").split() == [day(2), day(3)]
+
+
+def test_a_repair_reuses_a_step_whose_files_are_its_own_or_logs(project, tmp_path):
+    load = f"echo $CHRONOS_DATE | tee -a etl.log $CHRONOS_DATE.csv >> {tmp_path}/loaded"
+    report = f"echo x >> etl.log; ! [ -e {tmp_path}/fail ] && cat $CHRONOS_DATE.csv"
+    document = workflow("logging", "load>a", "load>b", load=load, a=report, b=report)
+    project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
+    (tmp_path / "fail").touch()
+    for ago in range(7, 2, -1):
+        project.try_ctl("job", "run", "logging", "--date", day(ago), "--wait", "1m")
+    (tmp_path / "fail").unlink()
+    project.repair("logging", "--date", day(2))
+    project.ctl("repair", "logging", "--since", "9d", "--yes", "--wait")
+    days = [day(ago) for ago in range(7, 1, -1)]
+    assert (tmp_path / "loaded").read_text().split() == days
+    assert [stored(project, "logging", f"{each}.csv").strip() for each in days] == days
+
+
+def test_code_that_would_replace_the_data_of_runs_is_refused(project):
+    project.write({"history.csv": "day\n"})
+    project.apply(job("history", "echo 1 >> history.csv; touch other", code="."))
+    project.succeed("history")
+    project.write({"history.csv": "day\nfrom the laptop\n"})
+    refused = project.try_ctl("apply", "-f", project.folder / "chronos.yaml")
+    assert "would replace history.csv" in refused.output
+    project.succeed("history")
+    assert stored(project, "history", "history.csv") == "day\n1\n1\n"
+
+    project.ctl("job", "folder", "history", "history.csv", "--clear", "--yes")
+    assert "other" in project.ctl("job", "folder", "history").stdout
+    project.apply()
+    project.succeed("history")
+    assert stored(project, "history", "history.csv") == "day\nfrom the laptop\n1\n"
+
+
+def test_a_dependent_does_not_read_its_code_s_copy_of_what_its_upstream_changes(project):
+    project.write({"shop.db": "from the laptop\n"})
+    reader = job("reader", "cat shop.db", code=".", dependencies=["writer"])
+    project.apply(job("writer", "echo day >> shop.db", code="."), reader)
+    project.succeed("writer")
+    assert "writer has changed shop.db in its own working folder" in project.run("reader")["error"]
 
 
 def test_a_retry_of_a_workflow_keeps_the_changes_of_its_finished_steps(project):

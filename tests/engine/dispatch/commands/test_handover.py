@@ -54,7 +54,7 @@ class Worker:
     def __init__(self, folder):
         self.folder, self.handover = folder, Handover(folder)
         settings = CommandSettings(modes=("host",), lock_file=lock_file_in(folder))
-        source = SimpleNamespace(save=lambda _, chunks: b"".join(chunks).hex())
+        source = SimpleNamespace(save=lambda _order, _area, chunks: b"".join(chunks).hex())
         workspaces = Workspaces(WorkArea(folder), source)
         self.runner = CommandRunner(settings, handover=self.handover, workspaces=workspaces)
         self.logs = LogStore(folder / "logs", SystemClock())

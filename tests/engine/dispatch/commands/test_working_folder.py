@@ -1,5 +1,6 @@
 """What a real command finds in its working folder, given what earlier ones have left."""
 
+import asyncio
 import os
 import re
 import shutil
@@ -45,6 +46,7 @@ class Machine:
     async def run(self, line, commits=None, **how):
         folder = self.commits if commits is None else commits
         order = structs.replace(unrelated_order(line, **how), code="code", folder=folder)
+        order = structs.replace(order, job_id="job_a", code_us=10**15)
         ran = await self.runner.run(order, WatchedLog(self.notices.append))
         if ran.folder and commits is None:
             self.commits += ((ran.folder.layer,),)
@@ -75,6 +77,9 @@ async def machine(tmp_path):
         ("touch key; chmod 600 key", "stat -c %a key", "600"),
         ("touch -d @1000000000 mark", "stat -c %Y mark", "1000000000"),
         ("head -c 3M /dev/zero > a; cp a b", "cat a b | wc -c", str(6 << 20)),
+        ("mkdir -p a/b; touch a/c", "stat -c %a a a/b main.sh", "755\n755\n644"),
+        ("echo 1 > n; ln -s $PWD/n latest", "cat latest", "1"),
+        ("touch n", "stat -c %Y main.sh", "1000000000"),
         ("mkfifo pipe", SHOW, "./main.sh"),
     ],
 )
@@ -121,35 +126,50 @@ async def test_a_database_among_the_files_of_dbt_stays(machine):
 
 
 async def test_new_code_replaces_a_changed_file_only_if_it_changes_that_file(machine):
-    machine.deploy({"settings": "a", "state": "0"})
-    await machine.output("printf edited > settings; printf 7 > state")
-    machine.deploy({"settings": "b", "state": "0"})
-    assert await machine.output("cat settings state") == "b7"
-    assert "replaces what earlier runs have left: settings" in "".join(machine.notices)
+    machine.deploy({"settings.yml": "a", "state": "0"})
+    await machine.output("printf edited > settings.yml; printf 7 > state")
+    machine.deploy({"settings.yml": "b", "state": "0"})
+    assert await machine.output("cat settings.yml state") == "b7"
+    assert "replaces what earlier runs have left: settings.yml" in "".join(machine.notices)
 
 
-async def test_new_code_never_replaces_a_database(machine):
-    await machine.output("echo rows > shop.duckdb")
-    machine.deploy({"shop.duckdb": "from a laptop"})
+async def test_new_code_never_replaces_data(machine):
+    await machine.output("echo rows > history.csv")
+    machine.deploy({"history.csv": "from a laptop"})
     ran = await machine.run("true")
     assert (ran.began, ".chronosignore" in ran.error) == (False, True)
     machine.deploy({"main.sh": ""})
-    assert await machine.output("cat shop.duckdb") == "rows"
+    assert await machine.output("cat history.csv") == "rows"
 
 
 async def test_new_files_of_one_name_stay_with_their_steps(machine):
     lines = [f"echo {step} > tmp; echo same > flag; touch {step}" for step in "abc"]
     layers = tuple([(await machine.run(line, ())).folder.layer for line in lines])
     assert await machine.output("cat tmp", (layers[:1],)) == "a"
-    assert await machine.output(SHOW, (layers,)) == "./a ./b ./c ./flag ./main.sh"
+    joined = await machine.run(SHOW, (layers,))
+    assert joined.output.strip() == "./a ./b ./c ./flag ./main.sh"
+    assert "lacks tmp" in joined.report.warnings[0]
+
+
+async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_path):
+    line = f"pwd; touch {tmp_path}/$CHRONOS_EXECUTION_ID; ls {tmp_path}/exe_* | wc -l"
+    wait = f"until [ $(ls {tmp_path}/exe_* | wc -l) = 2 ]; do sleep 0.02; done"
+    both = await asyncio.gather(*(machine.output(f"{line}; {wait}") for _ in range(2)))
+    assert len({output.split()[0] for output in both}) == 2
 
 
 @pytest.mark.parametrize(
     ("line", "is_conflict"),
-    [("echo x >> n", True), ("rm n", True), ("touch new.db", True), ("touch n new", False)],
+    [
+        ("echo x >> n", True),
+        ("rm n", True),
+        ("touch new.db", True),
+        ("touch n new", False),
+        ("echo x >> app.log", False),
+    ],
 )
 async def test_two_changes_of_one_version_have_a_fingerprint_in_common(machine, line, is_conflict):
-    await machine.output("echo 1 > n")
+    await machine.output("echo 1 | tee app.log > n")
     first, second = [(await machine.run(line, machine.commits)).folder for _ in range(2)]
     assert bool({*first.replaced} & {*second.replaced}) == is_conflict
 
