@@ -208,6 +208,14 @@ def test_packages_that_cannot_be_locked_are_refused(tmp_path, index, files, caus
         locked(tmp_path)
 
 
+def test_an_index_that_does_not_respond_is_named_as_the_cause(tmp_path, index, monkeypatch):
+    monkeypatch.setenv("UV_HTTP_RETRIES", "0")
+    index.RequestHandlerClass = lambda *request: None  # it closes each connection at once
+    write_files(tmp_path, {"requirements.txt": "tiny"})
+    with pytest.raises(InvalidDocument, match="the package index does not respond"):
+        locked(tmp_path)
+
+
 @pytest.mark.parametrize(
     ("line", "expected"),
     [
