@@ -15,6 +15,7 @@ from typing import Final, NamedTuple, Protocol, TypeAlias, TypeVar
 from msgspec import structs
 
 from engine.core.errors import ChronosError, NotReady
+from engine.dispatch.commands import job_paths
 from engine.dispatch.commands.environments import Environments
 from engine.dispatch.commands.launch import Account, Mount, Refused, own_account, with_search_path
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
@@ -33,7 +34,6 @@ from engine.model.targets.command import Command
 
 CODE_VARIABLE: Final = "CHRONOS_CODE"
 _SECTION: Final = "runs"
-_LASTING: Final = "jobs"
 _FOLDERS: Final = {FILES_VARIABLE: "files", UPSTREAM_VARIABLE: "upstream", CODE_VARIABLE: "code"}
 _NOTES: Final = "notes"
 """The suffix of the folder with what Chronos keeps about a working folder that lasts."""
@@ -89,7 +89,7 @@ class Workspace:
         self._variables: list[str] = []
         """The variables whose folders exist."""
         self._job_path: Path | None = None
-        """The working folder, while it is at its job's path."""
+        """Where the working folder is, if it may have been moved to its job's path."""
         self._warnings: list[str] = []
         self.error = ""
         self.stack: Stack | None = None
@@ -121,8 +121,7 @@ class Workspace:
 
     def reopen(self) -> bool:
         """Take over the folders that exist, and return whether there are any."""
-        if (usual := self._folder(CODE_VARIABLE)).is_symlink():
-            self._job_path = usual.readlink()
+        self._job_path = job_paths.current_path(self._folder(CODE_VARIABLE))
         self._variables = [name for name in _FOLDERS if os.path.isdir(self._folder(name))]
         return bool(self._variables)
 
@@ -205,39 +204,19 @@ class Workspace:
                 raise unavailable("a part of its working folder", error) from error
 
         self._notes.mkdir(mode=0o700, exist_ok=True)
-        order, folder = self._order, WorkingFolder(self._create_lasting(), self._notes)
+        order, path = self._order, self._create(CODE_VARIABLE)
+        folder = WorkingFolder(path, self._notes)
         start = await folder.fill(archive, order.code_us, commits, fetch, self._account)
+        section = self._area.section(job_paths.SECTION, self._account)
+        self._job_path = job_paths.move_to_job_path(path, section / order.owner_in(Area.FOLDERS))
         self._warnings = [*start.warnings()]
         for notice in start.notices():
             log.notice(notice)
 
-    def _create_lasting(self) -> Path:
-        """Create the working folder at its job's own path, unless another attempt is there.
-
-        Programs store absolute paths, such as those of the files that they have processed. The
-        attempt's usual path is then a link, by which the next worker finds the folder.
-        """
-        self._release_job_path()  # an outage has interrupted the first try
-        path = self._area.section(_LASTING, self._account) / self._order.owner_in(Area.FOLDERS)
-        usual = self._folder(CODE_VARIABLE)
-        remove_tree(usual)
-        try:
-            path.mkdir(mode=0o700)
-        except FileExistsError:
-            return self._create(CODE_VARIABLE)
-        self._job_path = path
-        usual.symlink_to(path)
-        if CODE_VARIABLE not in self._variables:
-            self._variables.append(CODE_VARIABLE)
-        return path
-
     def _release_job_path(self) -> None:
-        """Move the working folder to the attempt's own path, so the next step gets the job's."""
-        if path := self._job_path:
+        if self._job_path:
             self._job_path = None
-            with suppress(OSError):  # the command has removed it
-                self._folder(CODE_VARIABLE).unlink(missing_ok=True)
-                path.rename(self._folder(CODE_VARIABLE))
+            job_paths.move_back(self._folder(CODE_VARIABLE))
 
     def _mounts(self) -> dict[str, Mount]:
         return {
@@ -375,12 +354,11 @@ class Workspaces:
         for root in self.area.roots:
             with suppress(OSError):
                 folders = [*(root / _SECTION).iterdir()]
-                links = [folder for folder in folders if folder.is_symlink()]
-                in_use = {link.readlink() for link in links if link.stem in running}
-                for link in (link for link in links if link.stem not in running):
-                    link.unlink()
-                _remove_all([folder for folder in folders if folder.stem not in running])
-                _remove_all({*(root / _LASTING).iterdir()} - in_use)
+                abandoned = [folder for folder in folders if folder.stem not in running]
+                for folder in abandoned:
+                    job_paths.move_back(folder)
+                _remove_all(abandoned)
+                job_paths.free_abandoned(root, {*folders}.difference(abandoned))
 
 
 def check_upstream(files: Iterable[UpstreamFile]) -> None:
