@@ -90,14 +90,18 @@ class ResultCopier:
             try:
                 layers = [layer for commit in commits for layer in commit]
                 contents = await node.get(WorkingFolders).content(job_id, layers)
+                added_bytes = 0
                 for content in contents - listed:
                     await node.get(ContentCopier).fetch(content)
                     await asyncio.to_thread(stored.put, content, self._store.path(content))
+                    added_bytes += self._store.path(content).stat().st_size
             except (ChronosError, OSError) as error:  # one folder must not stop the others
                 problem = f"the backup lacks the latest working folder of {job_id}: {error}"
             else:
                 digests = tuple(sorted(content.digest for content in contents))
-                new[job_id] = FolderState(commits=commits, seen_us=seen_us, content=digests)
+                new[job_id] = FolderState(
+                    commits=commits, seen_us=seen_us, content=digests, added_bytes=added_bytes
+                )
         if new:
             await asyncio.to_thread(folders.add, new)
         self._copied_folders = {} if problem else current

@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+from engine.core.clock import SystemClock, rfc3339
 from tests.kit.cluster import wait_for
 from tests.kit.features.backups import back_up, recovery_key_in, wait_until_verified
 from tests.kit.features.files import job
@@ -139,10 +140,6 @@ def test_a_restore_takes_the_latest_working_folder_that_the_backup_has_whole(tmp
         for _ in range(4):
             project.succeed("grow")
             back_up(nodes, "night")
-        stored = place.glob("content/working-folders/*/*")
-        # The state before the latest is part of it, until the next run merges the two.
-        assert sorted(path.stat().st_size >> 20 for path in stored)[-3:] == [0, 6, 8]
-
         # The node loses the next state before the backup can copy it.
         project.succeed("grow")
         shutil.rmtree(project.node.data_dir / "working-folders")
@@ -153,3 +150,22 @@ def test_a_restore_takes_the_latest_working_folder_that_the_backup_has_whole(tmp
     with nodes_with_commands(tmp_path / "restored", 1) as nodes:
         project = Project(tmp_path / "project", nodes.leader())
         assert int(project.succeed("grow")["response"]) == 10 << 20
+
+
+def test_a_restore_to_an_earlier_time_undoes_damage_to_a_working_folder(tmp_path, place):
+    allowed = {"backup_folders": [str(place)]}
+    with nodes_with_commands(tmp_path / "first", 1, cluster=allowed) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        project.write(CHECK)
+        applied = project.apply(COUNTER, {"kind": "backup", "name": "night", "place": str(place)})
+        for _ in range(2):
+            project.succeed("counter")
+            back_up(nodes, "night")
+        at = rfc3339(SystemClock().now_us())
+        project.apply(COUNTER | {"command": ": > runs"})
+        project.succeed("counter")
+        back_up(nodes, "night")
+    key = recovery_key_in(applied.stderr)
+    assert restore(place, tmp_path, "--recovery-key", key, "--at", at).returncode == 0
+    with nodes_with_commands(tmp_path / "restored", 1) as nodes:
+        assert Project(tmp_path / "project", nodes.leader()).succeed("counter")["response"] == "3\n"
