@@ -77,6 +77,11 @@ class VisibleView(View):
         """Read the base class's instance attributes from the unfiltered view."""
         return getattr(self._unscoped, name)
 
+    def current_or_deleted_job(self, job_id: JobId) -> Job | None:
+        if self.deleted_spec(job_id):
+            return self._unscoped.current_or_deleted_job(job_id)
+        return self.job(job_id)
+
     def deleted_spec(self, job_id: JobId) -> JobSpec | None:
         spec = self._unscoped.deleted_spec(job_id)
         return spec if spec and spec.namespace in self._visibility.jobs else None

@@ -47,7 +47,7 @@ def setup(node: NodeContext) -> None:
     def kept_results(retention: Retention, now_us: Instant) -> LegalHoldScope:
         from engine.history.retention.kept_results import kept_results
 
-        return kept_results(node.history, node.view.job, retention, now_us)
+        return kept_results(node.history, node.view.current_or_deleted_job, retention, now_us)
 
     def delete_unused_code() -> None:
         from app.features.files import eviction

@@ -36,7 +36,8 @@ def kept_results(
 ) -> LegalHoldScope:
     """Return the current results that no rule for results has expired. It blocks.
 
-    A deleted job has no periods, so its files follow the retention of its runs.
+    `find_job` must also find the deleted jobs that can be restored. The files of other jobs follow
+    the retention of their runs.
     """
     jobs = filter(None, map(find_job, owners_of_files(history)))
     runs = frozenset(run for job in jobs for run in _kept_runs(history, job, retention, now_us))

@@ -10,7 +10,7 @@ from engine.guard.delegation import job_delegations, resource_delegations
 from engine.guard.need import Need
 from engine.model.backup_progress import BackupProgress
 from engine.model.egress import EgressPolicy, egress_policy_of
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec, unsaved_job
 from engine.model.kinds.namespace import HISTORY_BYTES
 from engine.model.ownership import Ownership
 from engine.model.renaming import Rename
@@ -142,6 +142,13 @@ class ResourceView(ScheduleView, InsightView):
         """Return a deleted job's last definition with its credentials, while that is kept."""
         kept = self._state.deleted_jobs.get(job_id)
         return kept.spec if kept else None
+
+    def current_or_deleted_job(self, job_id: JobId) -> Job | None:
+        """Return a job, or what restoring it would bring back while its definition is kept."""
+        with self._lock:
+            if spec := self.deleted_spec(job_id):
+                return unsaved_job(spec, enabled=False, job_id=job_id)
+            return self._state.jobs.get(job_id)
 
     def is_active(self, resource: Resource) -> bool:
         """Return whether a resource is active, that is, neither disabled nor suspended."""

@@ -6,6 +6,7 @@ import pytest
 
 from engine.core.clock import DAY_US
 from engine.history.retention.policy import prune
+from engine.state.deleted_jobs import KEPT_US
 from tests.kit.pipeline import open_pipeline
 
 DAILY = {"schedule": "0 2 * * *", "covers": "previous-day", "command": "true"}
@@ -66,3 +67,14 @@ async def test_a_policy_that_names_results_deletes_them(pipeline, history, polic
 
 async def test_results_cannot_expire_before_their_runs(pipeline):
     await pipeline.call("retention_policies", {"name": "default", "results": "30d"}, status=400)
+
+
+async def test_a_deleted_job_keeps_its_results_while_it_can_be_restored(pipeline, history):
+    await pipeline.call("jobs/default/sales", method="DELETE")
+    assert history.wait_for(pipeline.view.applied_index, 10)
+    assert len(await runs_left(pipeline, history)) == 3
+    for _ in range(70):  # after a leap, nothing would expire
+        pipeline.api_node.clock.pass_(KEPT_US // 60)
+        pipeline.settle()
+    kept = history.kept_results(history.retention, pipeline.api_node.clock.now_us())
+    assert not kept.open_runs
