@@ -5,8 +5,11 @@ import gzip
 import io
 import lzma
 import tarfile
+import tempfile
 import zipfile
+from pathlib import Path
 
+import duckdb
 import pandas as pd
 from reportlab.pdfgen.canvas import Canvas
 
@@ -44,6 +47,18 @@ def tarred(content):
 
 def parquet(text, **options):
     return _table(text).to_parquet(**options)
+
+
+def warehouse(text):
+    """Return a DuckDB database whose string compression hides a text."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "shop.duckdb")
+        with duckdb.connect(path) as db:
+            db.execute('CREATE SCHEMA raw; CREATE TABLE raw."a""b" (n INT, note TEXT)')
+            note = "range || ' signed in with ' || if(range = 2500, $1, $1[:9])"
+            rows = f"SELECT range, {note} FROM range(50000)"
+            db.execute(f'INSERT INTO raw."a""b" {rows}', [text])
+        return path.read_bytes()
 
 
 def pdf(text, **options):

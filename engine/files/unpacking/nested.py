@@ -17,6 +17,7 @@ from contextlib import contextmanager
 from typing import IO, Any, Final
 
 from engine.files.unpacking.documents import pdf_attachments, pdf_texts, table_texts
+from engine.files.unpacking.duckdb_tables import database_texts
 from engine.files.unpacking.signatures import HEAD_BYTES, Format, Unsearchable, format_of
 
 if sys.version_info >= (3, 14):
@@ -85,6 +86,10 @@ class NestedReader:
                     yield from self._part(io.BytesIO(attachment), depth)
             elif format_ in (Format.PARQUET, Format.ARROW):
                 yield from table_texts(file, format_)
+            elif format_ is Format.DUCKDB:
+                yield from database_texts(file)
+                # Deleted rows stay in the file's blocks, compressed.
+                raise Unsearchable("only the current rows of a DuckDB database can be read")
             else:
                 raise Unsearchable("Chronos cannot read its format")
 

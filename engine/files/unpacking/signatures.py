@@ -26,17 +26,18 @@ class Format(Enum):
     PARQUET = rb"PAR1\x15"
     ARROW = rb"ARROW1\x00\x00"
     PDF = rb"%PDF-\d"
+    DUCKDB = rb".{8}DUCK..\x00{6}"  # a checksum, the name and the version of the format
     UTF_32 = rb"\xff\xfe\x00\x00|\x00\x00\xfe\xff"
     UTF_16 = rb"\xff\xfe|\xfe\xff"
     UTF_16_LE = rb"(?:[\t\n\r -~]\x00){4}"
     UTF_16_BE = rb"(?:\x00[\t\n\r -~]){4}"
     UNSUPPORTED = (
         rb"7z\xbc\xaf\x27\x1c|Rar!\x1a\x07|\x04\x22\x4d\x18|\x1f\x9d|LZIP\x01|\x5d\x00\x00.\x00"
-        rb"|\xff\x06\x00\x00sNaPpY|Obj\x01|ORC[\x00-\x1f]|PARE[\x00-\x1f]|PGDMP\x01|.{8}DUCK.\x00"
+        rb"|\xff\x06\x00\x00sNaPpY|Obj\x01|ORC[\x00-\x1f]|PARE[\x00-\x1f]|PGDMP\x01"
         rb"|\x89HDF\r\n"
     )
-    """7z, RAR, LZ4, compress, lzip, LZMA, Snappy, Avro, ORC, encrypted Parquet, a PostgreSQL dump,
-    a DuckDB database and HDF5."""
+    """7z, RAR, LZ4, compress, lzip, LZMA, Snappy, Avro, ORC, encrypted Parquet, a PostgreSQL dump
+    and HDF5."""
 
 
 _PATTERNS: Final = {format_: re.compile(format_.value, re.DOTALL) for format_ in Format}

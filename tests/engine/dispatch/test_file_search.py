@@ -7,7 +7,7 @@ import pytest
 
 from engine.dispatch.commands.result_files import HAS_SECRET, store_files
 from engine.dispatch.secrets.file_search import FileSearch
-from tests.kit.packed_files import PACKERS, pdf
+from tests.kit.packed_files import PACKERS, pdf, warehouse, zipped
 
 SECRET = "tok-5f2a&9c7e1b3d"
 
@@ -43,3 +43,18 @@ def test_only_a_packed_file_of_a_run_with_secrets_needs_a_subprocess(secrets, en
     content = PACKERS[ending]("harmless")
     assert b"".join(search.checked_chunks(io.BytesIO(content))) == content
     assert psutil.Process().children() == before
+
+
+@pytest.mark.parametrize("text", [SECRET, "harmless"])
+def test_the_tables_of_a_duckdb_database_are_searched(tmp_path, text):
+    content, search = warehouse(text), FileSearch([SECRET])
+    assert SECRET.encode() not in content
+    (tmp_path / "shop.duckdb").write_bytes(content)
+    with (tmp_path / "shop.duckdb").open("rb") as on_disk:
+        for file in (on_disk, io.BytesIO(content), io.BytesIO(zipped(shop=content))):
+            assert search.is_in_file(file) == (text == SECRET)
+    assert [path.read_bytes() for path in tmp_path.iterdir()] == [content]
+
+
+def test_a_duckdb_database_that_cannot_be_opened_is_stored():
+    assert not FileSearch([SECRET]).is_in_file(io.BytesIO(warehouse("harmless")[:9000]))

@@ -9,7 +9,7 @@ import pytest
 from app.features.logs.redacted_files import FileVerdict, judge_file
 from app.features.logs.redaction import replacer_of
 from engine.files.unpacking.unpacker import Unpacker
-from tests.kit.packed_files import PACKERS
+from tests.kit.packed_files import PACKERS, warehouse
 
 TOKEN = "tok-5f2a&9c7e1b3d"
 REPLACER = replacer_of(TOKEN, "")
@@ -67,3 +67,10 @@ def test_a_damaged_member_of_an_archive_does_not_hide_the_others(tmp_path):
         archive.writestr("second", TOKEN * 9, zipfile.ZIP_DEFLATED)
     path.write_bytes(path.read_bytes().replace(b"intact", b"broken"))
     assert verdict(path) == FOUND
+
+
+def test_a_duckdb_database_is_deleted_and_listed_although_no_table_has_the_text(tmp_path):
+    path = tmp_path / "a"
+    path.write_bytes(warehouse("harmless"))
+    problem = "only the current rows of a DuckDB database can be read"
+    assert verdict(path) == FileVerdict(is_deleted=True, problem=problem)
