@@ -30,7 +30,11 @@ _VALUE: Final = (
 """A literal word. One that continues with a variable or a substitution is not."""
 _ARGUMENTS: Final = r"""(?:"[^"]*+"|'[^']*+'|\\\n|[^\n;|&"'`]){0,300}?"""
 """Some arguments of the same program."""
-_PROGRAM_START: Final = r"""(?:(?<![^\s;|&("'`])(?<!ssh )(?<!mkdir )|(?<=bin/))"""
+_PROGRAM_START: Final = r"""(?:(?<![^\s;|&("'`])|(?<=bin/))"""
+_SERVICE_AS_ARGUMENT: Final = re.compile(
+    rf"(?<![^\s;|&(\"'`])(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir){_BLANK}(mysql|mariadb|mongo)(?=\s)"
+)
+"""Matches a name that here is a user's, a host's or a container's, as in `sudo -u mysql`."""
 _MYSQL: Final = r"mysql(?:dump|admin|check|import|pump|show|binlog|sh)?|mariadb(?:-\w+)?"
 _PASSWORD_OPTIONS: Final = {
     _MYSQL: "-p",
@@ -44,12 +48,20 @@ _PASSWORD_OPTIONS: Final = {
 _ASKS_FOR_PASSWORD: Final = re.compile(rf"\b(?:psql|pg_\w+|{_MYSQL})\b[^\n;|&]*$")
 """Matches the programs whose `--password` takes no separate value."""
 _PASSWORD_NAME: Final = re.compile(r"(?i)(?:password|passwd|passphrase|_pwd|_pass|sshpass)$")
-_SWITCH: Final = re.compile(r"(?i)(?:no|ask|prompt|with|without|skip|use|require|show|reset)[-_]")
+_SWITCH: Final = re.compile(
+    r"(?i)(?:no|ask|prompt|with|without|skip|use|require|show|reset|rotate|check|update)[-_]"
+)
+_COUNT: Final = re.compile(r"\d{1,3}|\d*\.\d+")
+_IDENTIFIER: Final = re.compile(r"(?i)(?:0x)?[0-9a-f-]+")
+"""Matches hashes, fingerprints and UUIDs."""
+_EXPRESSION: Final = r"[A-Za-z_.]++(?![^\s,;)])"
+"""Matches what a script may assign to a lowercase name, as in `password=args.password`."""
 _NOT_A_PASSWORD: Final = re.compile(
-    r"\W*|[$<-].*|~?\.{0,2}/.*|%\w|\{.*|.*\$\{.*|.*\.(?:txt|json|pem|key|env|ya?ml|conf|gpg)",
+    r"\W*|[$<-].*|~?\.{0,2}/.*|%\w|\{.*|.*\$\{.*|.*\.(?:txt|json|pem|key|env|ya?ml|conf|gpg)"
+    r"|(?:\w+://|env:|file:).*",
     re.DOTALL,
 )
-"""Matches variables, options, paths and placeholders."""
+"""Matches variables, options, paths, placeholders and references to a password."""
 _MAY_HAVE_PASSWORD: Final = re.compile(
     r"(?i)pass|pwd|token|secret|key|auth|@|mysql|maria|mongo|login|-cli|sqlcmd|bcp|ldap|curl"
 )
@@ -136,10 +148,13 @@ def _positional_patterns() -> list[re.Pattern[str]]:
     others = [
         rf"{_PROGRAM_START}(?P<name>sshpass){_BLANK}-p(?:{_BLANK})?{_VALUE}",
         r"""://(?P<name>[^\s:/@'"{]{0,128}+):(?!\d+[?#])(?P<bare>[^\s/'"$`]{1,256})@[\w\[$]""",
+        # a URL between single quotes, where a dollar sign is literal
+        r"""'[\w+:]{1,32}://(?P<name>[^\s:/@'"{]{0,128}+):"""
+        r"""(?P<bare>[^\s/'"$]{1,256}+\$[^\s/'"]{0,256})@[\w\[]""",
         rf"""{_PROGRAM_START}(?P<name>sqlplus|expdp|impdp){_BLANK}(?:-\w+{_BLANK})*["']?\w+/"""
         r"""(?P<bare>[^\s/@'"$`]{1,256})@""",
         # a connection string, such as "host=db password=hunter2"
-        r"""(?i)(?<=["' ;])(?:host|server|dbname|data source)=[^\n'",]{0,300}?"""
+        r"""(?i)(?<=["' ;])(?:host|server|dbname|user|data source)=[^\n'",]{0,300}?"""
         r"""[ ;](?P<name>password|pwd)="""
         r"""(?P<bare>[^\s'"$`;,(){}]{1,256}+)(?=[ ;'"])(?![^'"\n]*$)""",
     ]
@@ -152,7 +167,9 @@ def _named_patterns() -> list[re.Pattern[str]]:
     patterns = [
         # a variable, but not the start of a quoted pattern, as in grep 'PASSWORD='
         rf"""(?:(?<![^\s;&(])|(?<=["'])(?!\w+=["']))(?P<name>[A-Z][A-Z0-9_]{{2,63}}+)={_VALUE}""",
-        rf"(?<!\S)(?P<name>--[a-z][a-z0-9-]{{2,63}}+)(?:=|{_BLANK}){_VALUE}",
+        # a lowercase variable or a property, but not an argument in a script's function call
+        rf"(?<![^\s;])(?<!, )(?P<name>[a-z][\w.]{{2,63}}+)=(?!{_EXPRESSION}){_VALUE}",
+        rf"(?<!\S)(?P<name>(?:--|-D)[a-z][\w.-]{{2,63}}+)(?:=|{_BLANK}){_VALUE}",
         rf"[?&](?P<name>[A-Za-z_-]{{3,64}}+)={_VALUE}",
         rf"""(?<=["'\x1f])(?P<name>[A-Za-z-]{{3,64}}+): (?:(?:Bearer|Basic|[Tt]oken) )?{_VALUE}""",
     ]
@@ -160,8 +177,15 @@ def _named_patterns() -> list[re.Pattern[str]]:
 
 
 def _by_position(command: str) -> Iterator[Password]:
+    arguments = {match.start(1) for match in _SERVICE_AS_ARGUMENT.finditer(command)}
     for pattern in _positional_patterns():
-        yield from map(_password_of, pattern.finditer(command))
+        position = 0
+        while match := pattern.search(command, position):
+            if match.start() in arguments:
+                position = match.end("name")  # the program may follow
+            else:
+                position = match.end()
+                yield _password_of(match)
 
 
 def _by_name(command: str) -> Iterator[Password]:
@@ -175,7 +199,7 @@ def _by_name(command: str) -> Iterator[Password]:
 
 
 def _is_named_password(match: re.Match[str]) -> bool:
-    name, value = match["name"].lstrip("-"), _password_of(match).value
+    name, value = match["name"].removeprefix("-D").lstrip("-"), _password_of(match).value
     if not may_name_credential(name) or _SWITCH.match(name):
         return False
     if value == HIDDEN:
@@ -183,6 +207,11 @@ def _is_named_password(match: re.Match[str]) -> bool:
     separator = match.string[match.end("name")]
     before = match.string[max(0, match.start() - 300) : match.start()]
     if separator.isspace() and _ASKS_FOR_PASSWORD.search(before):
+        return False
+    if name.lower().endswith("_pass") and _COUNT.fullmatch(value):
+        return False
+    # Unlike --api-key, a name such as --recipient-key does not say that its value is secret.
+    if _IDENTIFIER.fullmatch(value) and not is_credential(name, "word"):
         return False
     # Other names, such as --secret, often take the name of a credential instead of its value.
     is_password = separator != ":" and _PASSWORD_NAME.search(name) is not None

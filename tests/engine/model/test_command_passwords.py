@@ -32,6 +32,15 @@ WITH_PASSWORD = [
     "sqlplus -s ann/CANARY@db",
     "load --verbose --db-password CANARY",
     "GITHUB_TOKEN=CANARY ./sync",
+    "docker exec db mysqldump -pCANARY",
+    "sudo mysqldump -pCANARY; sudo -E mysqldump -pCANARY",
+    "ssh host mysqldump -pCANARY",
+    "sudo -u mysql mysql -pCANARY; nice -n19 mysql -pCANARY; kubectl exec db -- mysql -pCANARY",
+    "load --db_password=CANARY --db_password CANARY",
+    "java -Ddb.password=CANARY -Dpassword=CANARY -jar load.jar",
+    "spark-submit --conf spark.jdbc.password=CANARY load.py",
+    "password=CANARY; tool",
+    'psql "user=a password=CANARY host=db"',
 ]
 WITHOUT_PASSWORD = [
     "mkdir -pv /srv/backups",
@@ -61,6 +70,14 @@ WITHOUT_PASSWORD = [
     'echo "Password: wrong"; echo ***',
     '#!/usr/bin/python3\nPASSWORD=os.environ["PASSWORD"]\nconnect(host=host, password=password)',
     "#!/usr/bin/python3\nconnect(host=host, password=secret , user='ann')",
+    "#!/usr/bin/python3\nconnect(\n    password=args.password,\n)\nlogin(user, password=pw2)",
+    "sudo -u mysql cp -pr /var/lib/mysql /backup",
+    "find /backups -user mysql -mtime +7 -print",
+    "docker run --rm --name mongo -p 27017:27017 mongo:7",
+    "gpg --encrypt --recipient-key 3AA5C34371567BD2 f",
+    "op run -- env DB_PASSWORD=op://vault/db/password python x.py --password env:DB_PW",
+    "NUM_PASS=3 python train.py --num_pass 3",
+    "manage --rotate-password appuser",
 ]
 
 
@@ -80,3 +97,9 @@ def test_an_ordinary_command_has_no_password(command):
 def test_no_password_is_guessed_among_several():
     stored = "PGPASSWORD=first psql a; PGPASSWORD=second psql b"
     assert restore_passwords("PGPASSWORD=*** psql b", stored) == "PGPASSWORD=*** psql b"
+
+
+def test_a_dollar_sign_between_single_quotes_is_part_of_the_password():
+    assert (
+        hide_passwords("psql 'postgresql://a:Hunter2$xyz@db/s'") == "psql 'postgresql://a:***@db/s'"
+    )
