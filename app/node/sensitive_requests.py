@@ -15,6 +15,7 @@ from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.compatibility import Behavior
+from engine.model.jobs.hidden_commands import command_passwords
 from engine.model.jobs.job import Job
 from engine.model.jobs.success_condition import FALSE_CONDITION
 from engine.model.runs.attempt_trace import with_replaced_error
@@ -47,10 +48,13 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
     change, texts = run.change, list[str]()
     if change and change.sealed:
         change, texts = opened_change(change, view.sealer(job.id))
-    sensitive = tuple(texts[:SEARCHED_MAX])
+    job = job_with_change(job, change)
+    # An adopted or stored command may have passwords, which it can print, as with `set -x`.
+    passwords = [each.value for _, each in command_passwords(job.spec) if each.value != HIDDEN]
+    sensitive = (*passwords, *texts)[:SEARCHED_MAX]
     return Request(
         execution=run,
-        job=job_with_change(job, change),
+        job=job,
         sensitive=sensitive,
         gates_others=job.spec.as_cron and _gates_others(view, run, job),
     )
