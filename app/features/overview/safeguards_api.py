@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import actor_of, node_services, services_of
+from app.api.deps import actor_of, node_of, node_services, services_of
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.notifications.routing import Router
@@ -34,13 +34,11 @@ async def list_missing_safeguards(request: Request) -> Reply[MissingSafeguards]:
     visible, cluster = services.view, node_services(request).view
     missing: list[MissingSafeguard] = []
     if await run_in_threadpool(lambda: any(_enabled_jobs(visible))):
-        if access_of(actor).permits(Need("admin:cluster"), actor) and not _has_backup(cluster):
+        is_admin = access_of(actor).permits(Need("admin:cluster"), actor)
+        restored_us = node_of(request).replication.raft.membership.restored_us
+        if is_admin and (problem := _backup_problem(cluster, restored_us)):
             missing.append(
-                {
-                    "kind": "backup",
-                    "message": "Nothing is backed up",
-                    "manual": "operations/backup-and-restore",
-                }
+                {"kind": "backup", "message": problem, "manual": "operations/backup-and-restore"}
             )
         if not await run_in_threadpool(_is_any_reported, visible, cluster, services.clock.now_us()):
             missing.append(
@@ -57,9 +55,24 @@ def _enabled_jobs(view: View) -> Iterator[Job]:
     return (job for job in view.jobs() if job.enabled and not is_demo_job(job))
 
 
-def _has_backup(cluster: View) -> bool:
-    """Return whether backups are set up. One that fails raises an alarm of its own."""
-    return any(backup.body.get("enabled", True) for backup in cluster.resources("backup"))
+def _backup_problem(cluster: View, restored_us: Instant) -> str:
+    """Return why nothing is backed up, or "". A backup that stops working raises an alarm."""
+    problem = "Nothing is backed up"
+    for backup in cluster.resources("backup"):
+        if not backup.body.get("enabled", True):
+            continue
+        progress = cluster.backup_progress(backup.name)
+        is_inherited = progress.through_us < restored_us
+        if is_inherited and backup.updated_us < restored_us:
+            reason = "has not been taken over since the restore"
+        elif progress.is_location_wrong:
+            reason = "cannot use its location"
+        elif is_inherited or not progress.point:
+            reason = "has not succeeded yet"
+        else:
+            return ""
+        problem = f"Nothing is backed up: the backup {backup.name} {reason}"
+    return problem
 
 
 def _is_any_reported(visible: View, cluster: View, now_us: Instant) -> bool:
