@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from app.writes.command_passwords import check_command_passwords
+from app.writes.deleted_folders import check_deleted_folders
 from app.writes.fire_times import FireTimes
 from app.writes.followed_jobs import check_creation, check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
@@ -182,6 +183,8 @@ class Jobs:
             if not self._was_accepted(request_id):
                 for new in command.jobs if self._view.adoptions() else ():
                     check_creation(self._view, new.spec, actor)
+                if not (restores or shared):  # another region has already accepted a shared job
+                    check_deleted_folders(self._view, [new.spec for new in command.jobs])
                 written = [(new.spec, new.enabled) for new in command.jobs]
                 self._policies.check_jobs(written)
                 self._check(written)

@@ -78,8 +78,8 @@ NOT_LOOKED_UP = {
     # These take patterns, sentences or stored keys.
     *("access hold set", "config plugin add", "config plugin set", "run timeline", "ask"),
     *("access owner transfer", "create_discussion", "update_discussion"),
-    # This one takes the ID of a deleted job, which has no name.
-    "restore_job",
+    # These take a deleted job.
+    *("restore_job", "job restore"),
     # This one opens an editor on what `get` returns.
     "edit",
 }

@@ -82,6 +82,10 @@ class VisibleView(View):
             return self._unscoped.current_or_deleted_job(job_id)
         return self.job(job_id)
 
+    def deleted_jobs_with_folders(self) -> dict[str, JobId]:
+        jobs = self._unscoped.deleted_jobs_with_folders()
+        return {name: job_id for name, job_id in jobs.items() if self.deleted_spec(job_id)}
+
     def deleted_spec(self, job_id: JobId) -> JobSpec | None:
         spec = self._unscoped.deleted_spec(job_id)
         return spec if spec and spec.namespace in self._visibility.jobs else None

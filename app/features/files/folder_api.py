@@ -23,13 +23,15 @@ from app.features.files.transfers import BINARY, DOWNLOAD, DOWNLOAD_HEADERS
 from app.features.files.working_folders import WorkingFolders
 from app.node.context import NodeContext
 from app.writes.gate import Gate
+from app.writes.job_refs import lookup_job
 from engine.core.clock import rfc3339
-from engine.core.ids import JobId
+from engine.core.ids import JobId, qualified_ref
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.store import CHUNK_BYTES
 from engine.model.jobs.job import Job
 from engine.model.runs.working_folder import MergedCommits
 from engine.state.messages.working_folders import ClearWorkingFolder
+from engine.state.view import View
 
 router = ApiRouter(prefix="/api/v1/jobs", needs="execution:read", tags=["jobs"])
 
@@ -54,10 +56,18 @@ class FolderWrites:
         await self._proposer.propose(ClearWorkingFolder(id=job_id, rest=rest), actor, request_id)
 
 
-def _job(request: Request, ref: str) -> Job:
-    job = find_job(services_of(request), ref)
-    check(request, "execution:read", job.namespace)
+def _job(request: Request, ref: str, permission: str = "execution:read") -> Job:
+    """Return the job that a reference names, which may be a deleted one that can be restored."""
+    services = services_of(request)
+    view = services.view
+    job = lookup_job(view, ref) or _deleted_job(view, ref) or find_job(services, ref)
+    check(request, permission, job.namespace)
     return job
+
+
+def _deleted_job(view: View, ref: str) -> Job | None:
+    job_id = view.deleted_jobs_with_folders().get(qualified_ref(ref, None), ref)
+    return view.current_or_deleted_job(job_id)
 
 
 async def _entries(request: Request, job: Job, run: str, *, before: bool) -> Layer:
@@ -136,8 +146,7 @@ async def clear_working_folder(
 ) -> Reply[ClearedFolder]:
     """Delete what runs have left in a job's working folder. Its next run starts with its code."""
     services = services_of(request)
-    job = find_job(services, ref)
-    check(request, "job:delete", job.namespace)
+    job = _job(request, ref, "job:delete")
     rest = await _store_without(node_of(request), job, name) if name else None
     writes = services.gate.writer(FolderWrites)
     await writes.clear(job.id, rest, actor=actor_of(request), request_id=key)

@@ -269,9 +269,21 @@ def diff(context: typer.Context, file: File, namespace: DocumentNamespace = None
 
 @app.command()
 def delete(context: typer.Context, refs: Jobs) -> None:
-    """Delete jobs and cancel their unfinished runs. Their history is retained."""
+    """Delete jobs and cancel their unfinished runs. `job restore` brings them back."""
+
+    def delete_job(ref: str) -> str:
+        name = reference(client.jobs.delete(ref))
+        return f"{name} deleted; to undo it, run chronosctl job restore {name}"
+
     with connected(context) as client:
-        for_each(refs, lambda ref: f"{reference(client.jobs.delete(ref))} deleted")
+        for_each(refs, delete_job)
+
+
+@app.command()
+def restore(context: typer.Context, refs: Jobs) -> None:
+    """Restore deleted jobs. For 30 days, they return with their results and working folders."""
+    with connected(context) as client:
+        for_each(refs, lambda ref: f"{reference(client.jobs.restore(ref))} restored")
 
 
 @app.command()

@@ -183,8 +183,8 @@ def note_deletion(state: State, job_id: JobId) -> None:
 
 @decides(ClearWorkingFolder)
 def clear(state: State, command: ClearWorkingFolder, context: Context) -> Decision:
-    """Empty a job's working folder, unless a run is using it."""
-    if command.id not in state.jobs:
+    """Empty a job's working folder, unless a run is using it. The job may have been deleted."""
+    if command.id not in state.jobs and command.id not in state.deleted_jobs:
         return Rejected(code="NOT_FOUND", message=f"there is no job {command.id}", field="id")
     if _running(state, command.id):
         message, hint = "a run is using the working folder", "wait for its end, or cancel it"

@@ -23,6 +23,16 @@ class WorkingFolderView(BaseView):
         folder = self._state.folders.get(job_id)
         return folder.commits if folder else ()
 
+    def deleted_jobs_with_folders(self) -> dict[str, JobId]:
+        """Return the restorable jobs that have a working folder, by `namespace/name`."""
+        with self._lock:
+            state = self._state
+            return {
+                f"{kept.spec.namespace}/{kept.spec.name}": job_id
+                for job_id in state.folders
+                if (kept := state.deleted_jobs.get(job_id)) and state.folders[job_id].commits
+            }
+
     def commits_for(self, execution: Execution) -> Commits:
         """Return what the working folder of a running attempt starts with."""
         with self._lock:

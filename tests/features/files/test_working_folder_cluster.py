@@ -84,9 +84,9 @@ def test_a_folder_follows_its_job_until_it_is_cleared(project):
     project.apply(job("first", "echo x >> n; wc -l < n", code="."))
     project.succeed("first")
     project.ctl("job", "set", "first", "name=second")
-    job_id = project.succeed("second")["job_id"]
+    project.succeed("second")
     project.ctl("job", "delete", "second")
-    project.node.request("POST", f"/api/v1/jobs/{job_id}/restore")
+    project.ctl("job", "restore", "second")
     assert project.succeed("second")["response"] == "3\n"
     project.ctl("job", "set", "second", "fresh=true")
     assert [project.succeed("second")["response"] for _ in range(2)] == ["1\n"] * 2
@@ -94,6 +94,20 @@ def test_a_folder_follows_its_job_until_it_is_cleared(project):
     assert project.succeed("second")["response"] == "4\n"
     project.ctl("job", "folder", "second", "--clear", "--yes")
     assert project.succeed("second")["response"] == "1\n"
+
+
+def test_a_deleted_job_s_name_is_not_reused_until_its_folder_is_cleared(project):
+    project.apply(job("reused", "echo x >> n; wc -l < n", code="."))
+    job_id = project.succeed("reused")["job_id"]
+    assert "chronosctl job restore default/reused" in project.ctl("job", "delete", "reused").stdout
+    refused = project.try_ctl("apply", "-f", project.folder / "chronos.yaml")
+    assert refused.exit_code == 1
+    assert f"job restore {job_id}" in refused.output
+    assert f"job folder {job_id} --clear" in refused.output
+    assert stored(project, "reused", "n") == "x\n"
+    project.ctl("job", "folder", job_id, "--clear", "--yes")
+    project.apply()
+    assert project.succeed("reused")["response"] == "1\n"
 
 
 def test_what_is_stored_does_not_grow_with_the_number_of_runs(project):
