@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from app.node.context import NodeContext
-    from engine.core.ids import Instant
+    from engine.core.ids import Instant, JobId
     from engine.dispatch.protocols.command import ClusterFiles
     from engine.files.store import ContentId
     from engine.files.whereabouts import LostFiles
     from engine.history.retention.policy import LegalHoldScope, Retention
     from engine.model.jobs.code import Code
+    from engine.model.jobs.job import Job
 
 
 def setup(node: NodeContext) -> None:
@@ -47,7 +48,14 @@ def setup(node: NodeContext) -> None:
     def kept_results(retention: Retention, now_us: Instant) -> LegalHoldScope:
         from engine.history.retention.kept_results import kept_results
 
-        return kept_results(node.history, node.view.current_or_deleted_job, retention, now_us)
+        # A request to delete the runs of deleted jobs includes their results.
+        erased = {job_id for deletion in retention.deletions for job_id in deletion.jobs}
+
+        def find_job(job_id: JobId) -> Job | None:
+            view = node.view
+            return view.job(job_id) if job_id in erased else view.current_or_deleted_job(job_id)
+
+        return kept_results(node.history, find_job, retention, now_us)
 
     def delete_unused_code() -> None:
         from app.features.files import eviction

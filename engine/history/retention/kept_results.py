@@ -36,8 +36,7 @@ def kept_results(
 ) -> LegalHoldScope:
     """Return the current results that no rule for results has expired. It blocks.
 
-    `find_job` must also find the deleted jobs that can be restored. The files of other jobs follow
-    the retention of their runs.
+    The files of a job that `find_job` does not find follow the retention of its runs.
     """
     jobs = filter(None, map(find_job, owners_of_files(history)))
     runs = frozenset(run for job in jobs for run in _kept_runs(history, job, retention, now_us))
