@@ -33,7 +33,7 @@ _ENVIRONMENT_MARKERS: Final = ("pyvenv.cfg", "conda-meta")
 _ENV_FILE: Final = re.compile(r"\.envrc|.*\.env|\.env\.(?!example$|sample$|template$).*")
 _CREDENTIALS_FILE: Final = re.compile(
     r"(?:.*/)?(?:\.netrc|\.pgpass|\.my\.cnf|\.pypirc|\.npmrc|\.git-credentials|\.databrickscfg|\.Renviron"
-    r"|credentials\.json|\.aws/credentials|\.docker/config\.json|\.kube/config|\.(?:streamlit|dlt)/secrets\.toml)"
+    r"|(?:credentials|token)\.json|secrets\.toml|\.aws/credentials|\.docker/config\.json|\.kube/config)"
 )
 _PRIVATE_KEY: Final = re.compile(
     rb"-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\s|\\[rn])+(?:Proc-Type|[A-Za-z0-9+/]{40})"

@@ -21,10 +21,12 @@ _DBT_CACHE: Final = re.compile(
     r"|target/(compiled|run|[^/]+\.(json|msgpack|gpickle|html))"
 )
 _DATABASE_SUFFIXES: Final = (".db", ".ddb", ".duckdb", ".sqlite", ".sqlite3")
+_TABLE: Final = re.compile(r".*\.([ct]sv|jsonl|ndjson|parquet|arrow|feather|xlsx)(\.\w{2,3})?")
+_PROGRESS: Final = re.compile("state|cursor|checkpoint|watermark|bookmark")
 _LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
 _REPLACEABLE_SUFFIXES: Final = (
-    *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js", ".md", ".lock"),
-    *(".yaml", ".yml", ".toml", ".ini", ".cfg", ".conf"),
+    *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js"),
+    *(".lock", "-lock.json", "-lock.yaml", "-lock.yml"),
     *(".html", ".pdf", ".png", ".jpg", ".svg"),
 )
 
@@ -65,6 +67,16 @@ def is_database(path: str) -> bool:
     return path.lower().endswith(_DATABASE_SUFFIXES)
 
 
+def is_data(path: str) -> bool:
+    """Return whether a file is a database, a table, or a record of how far a job has got.
+
+    >>> is_data("lake/day.csv.gz"), is_data("terraform.tfstate"), is_data("key.json")
+    (True, True, False)
+    """
+    name = path.rpartition("/")[2].lower()
+    return is_database(name) or bool(_TABLE.fullmatch(name) or _PROGRESS.search(name))
+
+
 def is_log(path: str) -> bool:
     """Return whether a file is a program's log, which every step appends to and none reads.
 
@@ -75,5 +87,5 @@ def is_log(path: str) -> bool:
 
 
 def is_replaceable(path: str) -> bool:
-    """Return whether a file is a source, a setting or a rendering, in which no data adds up."""
+    """Return whether a file is a source or a rendering, in which no data adds up."""
     return is_log(path) or path.lower().endswith(_REPLACEABLE_SUFFIXES)

@@ -148,6 +148,8 @@ class NodeFiles:
             contents = await self._folders.content(job_id, layers)
         except ChronosError as error:
             raise unavailable("a part of its working folder", error) from error
+        if job := self._node.view.job(job_id):
+            await self._folders.check_databases(job, changes.layer)
         return structs.replace(changes, merged=merged), contents
 
     async def secure(self, sizes: Mapping[ContentId, int | None], wait_s: float = COPY_S) -> None:

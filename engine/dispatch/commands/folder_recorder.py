@@ -19,6 +19,7 @@ from engine.files.folder_contents import (
     CACHE_MARKERS,
     ToolCaches,
     folders_above,
+    is_data,
     is_database,
     is_log,
 )
@@ -139,8 +140,8 @@ class FolderRecorder:
             return False
         if not has_secret and redact(path, self._secrets) == path:
             return True
-        is_passed_on = path in self._start.stored and not is_log(path)
-        if is_passed_on or is_database(path):  # later runs would silently work on outdated data
+        is_needed_later = not is_log(path) and (path in self._start.stored or is_data(path))
+        if is_needed_later:  # later runs would silently work on outdated data
             self.refuse(path, "it contains one of the run's secrets")
         else:
             self.keep(path)

@@ -52,9 +52,12 @@ class FolderStart:
         self._check()
 
     def _is_superseded(self, path: str, entry: Entry, code_folders: set[str]) -> bool:
-        """Return whether the code has something at a path that it did not have at the change."""
+        """Return whether the code has changed at a path since the entry's change."""
         if path in self._archive.members:
             return self.code_digest(path) != entry.code_digest
+        was_code = entry.kind is Kind.FILE and entry.code_digest != ""
+        if was_code and not _has_data(path, entry):  # a deleted script must not go on running
+            return True
         is_leaf = entry.kind in (Kind.FILE, Kind.LINK)
         return is_leaf and path in code_folders and not self._has_deleted_below(path)
 
@@ -65,8 +68,7 @@ class FolderStart:
     def _check(self) -> None:
         for path in self._superseded:
             entry = self.entries[path]
-            has_other_data = entry.digest not in ("", self.code_digest(path))
-            if has_other_data and not is_replaceable(path):
+            if _has_data(path, entry) and entry.digest != self.code_digest(path):
                 raise Refused(
                     f"the job's code would replace {path}, which its runs have written; to keep "
                     "their data, list the file in .chronosignore and apply the job again, or to "
@@ -103,3 +105,8 @@ class FolderStart:
         """Yield the lines for the attempt's log."""
         if names := abridged_list(self._superseded, NAMES_SHOWN):
             yield f"[the job's code replaces what earlier runs have left: {names}]"
+
+
+def _has_data(path: str, entry: Entry) -> bool:
+    """Return whether a run has written content that no new code may discard."""
+    return entry.digest not in ("", entry.code_digest) and not is_replaceable(path)

@@ -21,8 +21,9 @@ from engine.dispatch.commands.launch import Account, Mount, Refused, own_account
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.outages import despite_outages
 from engine.dispatch.commands.work_area import WorkArea, hand_over, place_of, remove_tree
+from engine.dispatch.secrets.redactor import redact
 from engine.files.code_archive import import_folders, lock_of, open_archive
-from engine.files.names import name_problem
+from engine.files.names import name_problem, printable
 from engine.files.store import Area, SaveContent
 from engine.logs.writer import LogWriter
 from engine.model.jobs.code import notebook_of
@@ -208,7 +209,8 @@ class Workspace:
         folder = WorkingFolder(path, self._notes)
         start = await folder.fill(archive, order.code_us, commits, fetch, self._account)
         section = self._area.section(job_paths.SECTION, self._account)
-        self._job_path = job_paths.move_to_job_path(path, section / order.owner_in(Area.FOLDERS))
+        parent = section / order.owner_in(Area.FOLDERS)
+        self._job_path = job_paths.move_to_job_path(path, parent, self._account)
         self._warnings = [*start.warnings()]
         for notice in start.notices():
             log.notice(notice)
@@ -286,6 +288,12 @@ class Workspace:
         from engine.dispatch.commands.folder_recorder import FolderNotStored
         from engine.dispatch.commands.working_folder import WorkingFolder
 
+        if names := job_paths.written_beside(self._folder(CODE_VARIABLE)):
+            name = redact(printable(min(names)), self._order.redacted_texts)
+            return ran.unstored(
+                f"it wrote ../{name}, which is outside its working folder and does not last; "
+                "use a path inside it, or name the folder above as the job's code"
+            )
         folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes)
         try:
             changes, warnings = folder.record(self._order.redacted_texts, save)

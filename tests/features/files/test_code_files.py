@@ -141,6 +141,8 @@ def test_secrets_and_links_out_of_the_folder_are_left_out_and_reported(tmp_path)
         ".env": "A=1",
         "prod.env": "A=1",
         ".netrc": "machine a login b password c",
+        "secrets.toml": "password = 'c'",
+        "token.json": "{}",
         ".streamlit/secrets.toml": "a = 1",
         "id": KEY,
         "account.json": KEY.replace("\n", "\\n"),

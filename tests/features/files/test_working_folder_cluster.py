@@ -237,6 +237,15 @@ def test_a_dependent_does_not_read_its_code_s_copy_of_what_its_upstream_changes(
     assert "writer has changed shop.db in its own working folder" in project.run("reader")["error"]
 
 
+def test_a_dependent_does_not_succeed_on_an_empty_twin_of_its_upstream_s_database(project):
+    report = job("report", "touch new.db", code=".", dependencies=["extract"])
+    mail = job("mail", "touch sent.db", code=".", dependencies=["extract"])
+    project.apply(job("extract", "echo day >> new.db", code="."), report, mail)
+    project.succeed("extract")
+    assert "extract has new.db in its own working folder" in project.run("report")["error"]
+    project.succeed("mail")
+
+
 def test_a_retry_of_a_workflow_keeps_the_changes_of_its_finished_steps(project):
     second = f"cat n > copy; [ -e {project.folder}/../tried ] || ! touch {project.folder}/../tried"
     document = workflow("retried", "a>b", a="echo x >> n", b=second)

@@ -126,20 +126,34 @@ async def test_a_database_among_the_files_of_dbt_stays(machine):
 
 
 async def test_new_code_replaces_a_changed_file_only_if_it_changes_that_file(machine):
-    machine.deploy({"settings.yml": "a", "state": "0"})
-    await machine.output("printf edited > settings.yml; printf 7 > state")
-    machine.deploy({"settings.yml": "b", "state": "0"})
-    assert await machine.output("cat settings.yml state") == "b7"
-    assert "replaces what earlier runs have left: settings.yml" in "".join(machine.notices)
+    machine.deploy({"load.sql": "a", "state": "0"})
+    await machine.output("printf edited > load.sql; printf 7 > state")
+    machine.deploy({"load.sql": "b", "state": "0"})
+    assert await machine.output("cat load.sql state") == "b7"
+    assert "replaces what earlier runs have left: load.sql" in "".join(machine.notices)
 
 
-async def test_new_code_never_replaces_data(machine):
-    await machine.output("echo rows > history.csv")
-    machine.deploy({"history.csv": "from a laptop"})
+async def test_a_source_leaves_with_the_code_although_a_run_has_changed_it(machine):
+    machine.deploy({"old": "", "load": "a", "load.sql": "a", "rows.csv": "a"})
+    await machine.output("chmod +x old load; printf b | tee load.sql > rows.csv")
+    machine.deploy({"load": "c"})
+    assert await machine.output(f"cat load rows.csv; {SHOW}") == "cb./load ./rows.csv"
+
+
+async def test_a_file_beside_the_folder_fails_the_run(machine):
+    ran = await machine.run("mkdir ../data; echo 1 > ../data/history.csv")
+    assert "../data" in ran.storage_error
+    assert await machine.output("ls .. | wc -l") == "1"
+
+
+@pytest.mark.parametrize("name", ["history.csv", "state.yaml", "notes.md"])
+async def test_new_code_never_replaces_data(machine, name):
+    await machine.output(f"echo rows > {name}")
+    machine.deploy({name: "from a laptop"})
     ran = await machine.run("true")
     assert (ran.began, ".chronosignore" in ran.error) == (False, True)
     machine.deploy({"main.sh": ""})
-    assert await machine.output("cat history.csv") == "rows"
+    assert await machine.output(f"cat {name}") == "rows"
 
 
 async def test_new_files_of_one_name_stay_with_their_steps(machine):
@@ -183,9 +197,9 @@ async def test_a_file_with_a_secret_is_left_out(machine):
     assert await machine.output(SHOW) == "./main.sh ./other"
 
 
-@pytest.mark.parametrize("name", ["state.json", "new.sqlite"])
+@pytest.mark.parametrize("name", ["seen.json", "new.sqlite", "day.csv.gz", "state.json"])
 async def test_a_secret_in_a_file_that_later_runs_need_fails_the_run(machine, name):
-    await machine.output("echo 1 > state.json")
+    await machine.output("echo 1 > seen.json")
     ran = await machine.run(f"echo $TOKEN >> {name}", **SECRET)
     assert ran.folder is None
     assert f"{name} cannot be: it contains one of the run's secrets" in ran.storage_error
