@@ -309,6 +309,8 @@ targets/plugins:
   skip: {"": needs a Rust compiler}
 targets/secret-stores:
   skip: {"": needs Vault}
+targets/secrets:
+  setup: chronosctl config secret set shop-password <<< "$PASSWORD"
 targets/ssh:
   setup: mkdir .ssh && openssl genpkey -algorithm ed25519 -out .ssh/chronos
   replace: {"SHA256:...": "SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU"}
