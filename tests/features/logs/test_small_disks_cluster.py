@@ -153,21 +153,19 @@ def test_a_node_whose_disk_the_logs_of_0_1_4_have_filled_starts(start_nodes, siz
     assert (log_of(node, run(node, "load")), log_of(node, kept)) == (b"done\n", b"done\n")
 
 
-def test_a_node_whose_disk_is_full_deletes_the_oldest_files_of_runs_to_start(start_nodes):
+def test_a_node_whose_disk_is_full_deletes_logs_but_no_result_to_start(start_nodes):
     nodes = start_nodes(1)
     node = nodes.leader()
-    add_job(node, "load", 'echo done; head -c 10000000 /dev/urandom > "$CHRONOS_FILES/big"')
-    first, _, last = (run(node, "load") for _ in range(3))
+    write_result = 'head -c 10000000 /dev/urandom > "$CHRONOS_FILES/big"'
+    add_job(node, "load", f"head -c {LOG_BYTES} /dev/urandom; {write_result}")
+    run_ids = [run(node, "load") for _ in range(3)]
     nodes.stop()
     fill(node.data_dir / "rest")
     nodes.start()
-
-    def download(run_id):
-        return HTTP.get(f"{node.url}/api/v1/executions/{run_id}/files/download?name=big")
-
-    assert log_of(node, last) == b"done\n"
-    assert "deleted to free disk space" in download(first).text
-    assert len(download(last).content) == 10_000_000
+    assert "oldest logs deleted for lack of space" in node.log()
+    for run_id in run_ids:
+        download = HTTP.get(f"{node.url}/api/v1/executions/{run_id}/files/download?name=big")
+        assert len(download.content) == 10_000_000
 
 
 def test_a_worker_limits_the_logs_that_a_full_node_refuses(start_nodes, start_worker, tmp_path):
