@@ -43,7 +43,7 @@ def test_a_job_runs_its_code_and_a_rollback_restores_it(project):
     for arguments in (["init"], ["add", "."], ["commit", "-m", "Start"]):
         subprocess.run([*git, *arguments], check=True, capture_output=True)
     commit = subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()
-    project.apply(job("versions", "./run.sh", code="."))
+    project.apply(job("versions", "./run.sh", code=".", fresh=True))
     first = project.succeed("versions")
     assert (first["response"], first["code"]["commit"]) == ("one", commit)
     assert project.succeed("versions")["response"] == "one"
