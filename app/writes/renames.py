@@ -69,6 +69,20 @@ def replaced_pipeline(view: View, new: JobSpec, applied: Collection[str]) -> Job
     return None
 
 
+def replaced_folder_owner(view: View, new: JobSpec, applied: Collection[str]) -> Job | None:
+    """Return the stored job with a working folder that does the same work as a new one."""
+    if not (new.code and new.keeps_folder):
+        return None
+    work = new.code.digest, new.target, new.steps
+    for job in view.jobs():
+        is_missing = job.namespace == new.namespace and job.id not in applied
+        code = job.spec.code
+        does_same = code and (code.digest, job.spec.target, job.spec.steps) == work
+        if is_missing and view.folder_commits(job.id) and does_same:
+            return job
+    return None
+
+
 def with_renamed_dependents(
     view: View, job: Job, spec: JobSpec, changes: list[tuple[Job, JobSpec]]
 ) -> list[tuple[Job, JobSpec]]:

@@ -28,7 +28,7 @@ from app.features.jobs.documents import edit_effect, job_model
 from app.node.services import Services
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
-from app.writes.renames import former_name, job_for, replaced_pipeline
+from app.writes.renames import former_name, job_for, replaced_folder_owner, replaced_pipeline
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
@@ -120,7 +120,7 @@ async def plan_job_changes(
     for document, before, job, path in zip(given, live, resulting, names, strict=True):
         is_declared_new = document.get("renamed_from", "") is None
         if before is None and not is_declared_new:
-            _reject_renamed_pipeline(services, job, applied, path)
+            _reject_undeclared_rename(services, job, applied, path)
     return live, resulting
 
 
@@ -136,13 +136,20 @@ def _reject_reused_names(
             raise InvalidDocument([Problem(f"{path}.renamed_from", reason, hint)])
 
 
-def _reject_renamed_pipeline(services: Services, new: Job, applied: set[str], path: str) -> None:
-    """Reject a new pipeline that would run beside the job of its former name."""
+def _reject_undeclared_rename(services: Services, new: Job, applied: set[str], path: str) -> None:
+    """Reject a new job that seems to be a stored one under another name."""
     if old := replaced_pipeline(services.view, new.spec, applied):
         reason = f"{new.name} has the file and the steps of {old.name}, and would be a second job"
         hint = (
             f'to rename that job, add renamed_from="{old.name}" to Pipeline(...); '
             "to keep both, add renamed_from=None"
+        )
+        raise InvalidDocument([Problem(f"{path}.name", reason, hint)])
+    if old := replaced_folder_owner(services.view, new.spec, applied):
+        reason = f"{new.name} does the work of {old.name}, but would start without its files"
+        hint = (
+            f"to rename that job with its working folder, add renamed_from: {old.name}; "
+            "to start anew, add renamed_from: null"
         )
         raise InvalidDocument([Problem(f"{path}.name", reason, hint)])
 

@@ -1,5 +1,6 @@
 """Working folders on real nodes and workers, judged by what later steps and runs find."""
 
+import json
 import os
 import shutil
 
@@ -96,18 +97,32 @@ def test_a_folder_follows_its_job_until_it_is_cleared(project):
     assert project.succeed("second")["response"] == "1\n"
 
 
+def test_a_new_name_does_not_silently_leave_the_folder_behind(project):
+    tally = job("tally", "echo x >> marks; wc -l < marks", code=".")
+    project.apply(tally)
+    project.succeed("tally")
+    (project.folder / "chronos.yaml").write_text(json.dumps(tally | {"name": "score"}))
+    refused = project.try_ctl("apply", "-f", project.folder / "chronos.yaml")
+    assert "renamed_from: tally" in refused.output
+    project.apply(tally | {"name": "twin", "renamed_from": None})
+    project.apply(tally | {"name": "score", "renamed_from": "tally"})
+    assert [project.succeed(name)["response"].strip() for name in ("twin", "score")] == ["1", "2"]
+
+
 def test_a_deleted_job_s_name_is_not_reused_until_its_folder_is_cleared(project):
-    project.apply(job("reused", "echo x >> n; wc -l < n", code="."))
-    job_id = project.succeed("reused")["job_id"]
-    assert "chronosctl job restore default/reused" in project.ctl("job", "delete", "reused").stdout
+    project.apply(job("recycled", "echo y >> n; wc -l < n", code="."))
+    job_id = project.succeed("recycled")["job_id"]
+    assert (
+        "chronosctl job restore default/recycled" in project.ctl("job", "delete", "recycled").stdout
+    )
     refused = project.try_ctl("apply", "-f", project.folder / "chronos.yaml")
     assert refused.exit_code == 1
     assert f"job restore {job_id}" in refused.output
     assert f"job folder {job_id} --clear" in refused.output
-    assert stored(project, "reused", "n") == "x\n"
+    assert stored(project, "recycled", "n") == "y\n"
     project.ctl("job", "folder", job_id, "--clear", "--yes")
     project.apply()
-    assert project.succeed("reused")["response"] == "1\n"
+    assert project.succeed("recycled")["response"] == "1\n"
 
 
 def test_what_is_stored_does_not_grow_with_the_number_of_runs(project):
