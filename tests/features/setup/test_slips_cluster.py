@@ -36,7 +36,8 @@ def refusal(first, new):
 
     def state():
         files = {path: path.read_bytes() for path in new.data_dir.rglob("*") if path.is_file()}
-        files.pop(new.data_dir / "lock", None)
+        for name in ("lock", ".gitignore"):  # locking the directory creates both
+            files.pop(new.data_dir / name, None)
         return files, [node["node_id"] for node in first.status()["nodes"]]
 
     def attempt(token, *flags):
