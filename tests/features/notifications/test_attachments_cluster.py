@@ -69,7 +69,7 @@ def test_files_that_cannot_be_attached_are_named(project):
     )
     with mailbox() as server:
         setup(project, "odd", address_of(server), command, ["big", "link", "none.png", "*.txt"])
-        project.succeed("odd")
+        assert "the file link was not stored" in project.run("odd")["error"]
         text, files = received(server)
     assert len(files) == count
     assert f"big, because it would exceed the {limits.ATTACHMENTS_SIZE.amount}" in text
