@@ -285,7 +285,8 @@ def test_a_retry_does_not_reuse_changes_that_were_overtaken(project, tmp_path, g
     assert outcome == (("success", "x\nx\n") if guarantee == "at_least_once" else ("failed", "x\n"))
 
 
-def test_a_failed_step_is_debugged_with_the_files_that_it_found(project, tmp_path):
+def test_a_failed_step_is_debugged_with_the_files_that_it_found(project, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     step = f"cat n >> {tmp_path}/found; echo b >> n; exit 1"
     project.apply(workflow("debugged", "a>b", a="echo a > n", b=step))
     project.try_ctl("run", "debug", project.run("debugged")["id"], "--to", tmp_path / "results")
