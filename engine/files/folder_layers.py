@@ -46,6 +46,7 @@ class Entry(Value, frozen=True, kw_only=True):
         digest: the hash of a file's content, which is at `offset` in `pack` if there is one.
         target: what a link leads to.
         code_digest: the hash of the file that the job's code had at this path, if it had one.
+        upstream: the name of the job that lends the file, if it is not the job's own.
     """
 
     kind: Kind
@@ -59,6 +60,7 @@ class Entry(Value, frozen=True, kw_only=True):
     offset: int = 0
     target: str = ""
     code_digest: str = ""
+    upstream: str = ""
 
     @property
     def content(self) -> str:
@@ -135,6 +137,9 @@ async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) 
 
 def _apply(entries: Layer, path: str, entry: Entry) -> bool:
     """Apply one change, or return False if another step has put something else at its path."""
+    if entry.upstream:  # the node has already compared it with the job's own
+        entries[path] = entry
+        return True
     current = entries.get(path)
     if entry.replaces == entry.version:  # a new time gives way to another step's real change
         if current and current.version == entry.version:

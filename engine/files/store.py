@@ -157,6 +157,15 @@ class ContentStore:
         finally:
             incoming.unlink(missing_ok=True)
 
+    def link(self, stored: Path, content: ContentId) -> None:
+        """Give stored content a second ID, without a copy."""
+        incoming = self.incoming(content.area, os.urandom(16).hex())
+        try:
+            incoming.hardlink_to(stored)
+            self._move_in(incoming, content)
+        finally:
+            incoming.unlink(missing_ok=True)
+
     def incoming(self, area: Area, name: str) -> Path:
         """Return the path for content that is not complete yet."""
         (self._data_dir / area).mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -13,6 +13,7 @@ from msgspec import structs
 from app.features.files.copier import ContentCopier
 from app.features.files.majority import COPY_S, MajorityCopier
 from app.features.files.profiles import with_profiles
+from app.features.files.upstream_folders import UpstreamFolders
 from app.features.files.working_folders import WorkingFolders
 from app.node.context import NodeContext
 from app.sdk import SDK_FOLDER
@@ -82,10 +83,18 @@ class NodeFiles:
     def save(self, order: Order, area: Area, chunks: Iterable[bytes]) -> str:
         return self._store.add(area, order.owner_in(area), chunks).digest
 
-    def folder_of(self, request: Request) -> Commits | None:
+    def keeps_folder(self, request: Request) -> bool:
+        return request.job.spec.keeps_folder and self._node.view.rules().keeps_working_folders
+
+    async def folder_of(self, request: Request) -> Commits | None:
+        if not self.keeps_folder(request):
+            return None
         view = self._node.view
-        is_kept = request.job.spec.keeps_folder and view.rules().keeps_working_folders
-        return view.commits_for(request.execution) if is_kept else None
+        commits = view.commits_for(request.execution)
+        job = view.job(workflow_id(request.job.id))
+        if job and job.spec.depends_on:
+            return await self._node.get(UpstreamFolders).add_to(job, commits)
+        return commits
 
     async def folder_content_path(self, order: Order, digest: str) -> Path:
         return await self._folders.path(order.owner_in(Area.FOLDERS), digest)
@@ -97,9 +106,6 @@ class NodeFiles:
     async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
         if not (request.execution.part or request.job.spec.depends_on):
             return ()
-        view = self._node.view
-        if view.has_working_folders and (job := view.job(workflow_id(request.job.id))):
-            await self._folders.check_upstream_data(job)
         return await asyncio.to_thread(self._find_upstream, request)
 
     def _find_upstream(self, request: Request) -> tuple[UpstreamFile, ...]:
@@ -148,8 +154,6 @@ class NodeFiles:
             contents = await self._folders.content(job_id, layers)
         except ChronosError as error:
             raise unavailable("a part of its working folder", error) from error
-        if job := self._node.view.job(job_id):
-            await self._folders.check_databases(job, changes.layer)
         return structs.replace(changes, merged=merged), contents
 
     async def secure(self, sizes: Mapping[ContentId, int | None], wait_s: float = COPY_S) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Collection, Iterable
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -18,10 +18,8 @@ from engine.core.ids import JobId
 from engine.dispatch.commands.folder_start import FolderStart
 from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import open_archive
-from engine.files.folder_contents import is_database, is_replaceable
 from engine.files.folder_layers import (
     PACK_BYTES,
-    Kind,
     Layer,
     Merged,
     Packer,
@@ -32,7 +30,6 @@ from engine.files.folder_layers import (
     read_state,
 )
 from engine.files.store import Area, ContentId
-from engine.model.jobs.job import Job
 from engine.model.runs.working_folder import Commits, MergedCommits
 
 log = structlog.get_logger(__name__)
@@ -112,50 +109,6 @@ class WorkingFolders:
         except Refused as refusal:
             raise InvalidDocument([Problem("code", str(refusal))]) from None
 
-    async def check_upstream_data(self, job: Job) -> None:
-        """Refuse a job that would read its code's copy of data that an upstream job changes.
-
-        On a laptop, the scripts of a project share such a file. Here, each job has its own.
-        """
-        if not (code := job.spec.code):
-            return
-        async for upstream, changed in self._upstream_files(job):
-            content = ContentId(Area.CODE, job.namespace, code.digest)
-            await self._copier.fetch(content)
-            packed = await asyncio.to_thread(_packed_files, self._store.path(content))
-            if shared := {path for path in changed & packed if not is_replaceable(path)}:
-                raise ChronosError(
-                    f"{upstream.name} has changed {min(shared)} in its own working folder, and "
-                    "this job would read the unchanged file in its code; make both steps of one "
-                    "workflow, or pass the data in $CHRONOS_FILES and list it in .chronosignore"
-                )
-
-    async def check_databases(self, job: Job, layer: str) -> None:
-        """Refuse a change to a database that an upstream job of the same code has too.
-
-        SQLite and DuckDB create a missing database, so the job would succeed on an empty one.
-        """
-        async for upstream, changed in self._upstream_files(job):
-            ours, theirs = job.spec.code, upstream.spec.code
-            if not (ours and theirs and ours.digest == theirs.digest):
-                continue
-            own = (await self.state(job.id, ((layer,),))).entries
-            if shared := {path for path in changed & own.keys() if is_database(path)}:
-                raise ChronosError(
-                    f"{upstream.name} has {min(shared)} in its own working folder, and this job "
-                    "has used another file of that name, without those rows; make both steps of "
-                    "one workflow, or give each database its own name"
-                )
-
-    async def _upstream_files(self, job: Job) -> AsyncIterator[tuple[Job, set[str]]]:
-        """Yield each upstream job of the namespace that has a working folder, with its files."""
-        view = self._node.view
-        for upstream in filter(None, map(view.job, job.spec.depends_on)):
-            commits = view.folder_commits(upstream.id)
-            if commits and upstream.namespace == job.namespace:
-                entries = (await self.state(upstream.id, commits)).entries
-                yield upstream, {path for path, each in entries.items() if each.kind is Kind.FILE}
-
     def _store_merged(self, job_id: JobId, layer: Layer, packs: dict[str, Path]) -> str:
         def save(chunks: Iterable[bytes]) -> str:
             return self._store.add(Area.FOLDERS, job_id, chunks).digest
@@ -178,8 +131,3 @@ class WorkingFolders:
 def _content_in(layer: Path) -> frozenset[str]:
     """Return the content to which a stored layer refers. A layer never changes."""
     return frozenset(content_of(decode_layer(layer.read_bytes())))
-
-
-def _packed_files(code: Path) -> set[str]:
-    with open_archive(code) as archive:
-        return {*archive.members}

@@ -33,7 +33,7 @@ from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, order_of
 from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.outbox import Batches, encoded_size_max
-from engine.dispatch.protocols.command import ClusterFiles, result_of_run
+from engine.dispatch.protocols.command import ClusterFiles, result_of_run, with_files
 from engine.dispatch.response_capture import with_capture
 from engine.dispatch.secrets.substitution import (
     OpenSecret,
@@ -286,8 +286,7 @@ class WorkerService:
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
         )
         if job.spec.reads_upstream_files and (files := self._files()):
-            upstream, folder = await files.upstream_of(request), files.folder_of(request)
-            order = structs.replace(order, upstream=upstream, folder=folder)
+            order = await with_files(files, request, order)
         if order.folder and worker.version in VERSIONS_WITHOUT_FOLDERS:
             reason = f"it needs its working folder; upgrade the worker {name}"
             raise Unsendable(reason, is_final=True)

@@ -22,6 +22,7 @@ from engine.files.folder_contents import (
     is_data,
     is_database,
     is_log,
+    is_replaceable,
 )
 from engine.files.folder_layers import SMALL_BYTES, Entry, Kind, Layer, Packer, encode_layer
 from engine.files.names import name_problem, printable
@@ -38,8 +39,8 @@ REMEDY: Final = (
 class FolderNotStored(Exception):
     """A working folder cannot be stored. The message says why, and what to do."""
 
-    def __init__(self, reason: str):
-        super().__init__(f"its working folder was not stored, because {reason}; {REMEDY}")
+    def __init__(self, reason: str, remedy: str = REMEDY):
+        super().__init__(f"its working folder was not stored, because {reason}; {remedy}")
 
 
 class RecordedFolder(NamedTuple):
@@ -95,7 +96,8 @@ class FolderRecorder:
         if self._has_same_content(path, file, size) and mode == self.mode_of(path):
             self.keep(path)
             earlier = self._start.stored.get(path)
-            if earlier and earlier.modified_ns != modified_ns:  # as after `touch`
+            is_own = earlier is not None and not earlier.upstream
+            if earlier and is_own and earlier.modified_ns != modified_ns:  # as after `touch`
                 touched = structs.replace(earlier, modified_ns=modified_ns)
                 self._layer[path] = structs.replace(touched, replaces=earlier.version)
             return
@@ -187,10 +189,25 @@ class FolderRecorder:
         for path in (self._start.code.keys() | self._start.stored.keys()) - self._present:
             if not self._is_in_cache(path):
                 self._add_deletion(path)
+        self._check_upstream_files()
         warnings = []
         if names := abridged_list([*map(self._shown, self._with_secrets)], NAMES_SHOWN):
             warnings.append(f"left out of the working folder, because of a secret in it: {names}")
         return RecordedFolder(self._changes() if self._layer else None, warnings)
+
+    def _check_upstream_files(self) -> None:
+        """Refuse a change that the next run would not find, because the file is another job's."""
+        for path, entry in sorted(self._layer.items()):
+            lent = self._start.stored.get(path)
+            if lent is None or not lent.upstream or lent.kind is Kind.FOLDER:
+                continue
+            is_deleted = entry.kind is Kind.DELETED
+            if is_deleted or not is_replaceable(path):
+                verb = "deleted" if is_deleted else "changed"
+                raise FolderNotStored(
+                    f"it {verb} {self._shown(path)}, which belongs to the job {lent.upstream}",
+                    "make both jobs steps of one workflow, or give each its own files",
+                )
 
     def skip_cache(self, folder: str) -> None:
         """Note a folder with one of `CACHE_MARKERS`, whose files need not be given."""

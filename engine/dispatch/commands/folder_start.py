@@ -105,6 +105,9 @@ class FolderStart:
         """Yield the lines for the attempt's log."""
         if names := abridged_list(self._superseded, NAMES_SHOWN):
             yield f"[the job's code replaces what earlier runs have left: {names}]"
+        lenders = {entry.upstream for entry in self.stored.values() if entry.upstream}
+        if names := abridged_list(sorted(lenders), NAMES_SHOWN):
+            yield f"[the working folder also has the files of {names}]"
 
 
 def _has_data(path: str, entry: Entry) -> bool:

@@ -70,8 +70,15 @@ class ClusterFiles(ContentSource, Protocol):
     async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
         """Return the files of the work before an attempt, or raise `ChronosError`."""
 
-    def folder_of(self, request: Request) -> Commits | None:
-        """Return what an attempt's working folder starts with, or None if it does not last."""
+    def keeps_folder(self, request: Request) -> bool:
+        """Return whether an attempt's working folder lasts."""
+
+    async def folder_of(self, request: Request) -> Commits | None:
+        """Return what an attempt's working folder starts with, or None if it does not last.
+
+        Raises:
+            ChronosError: the files of its upstream jobs cannot be provided.
+        """
 
     async def folder_content_path(self, order: Order, digest: str) -> Path:
         """Return the path of a part of a working folder on this node, or raise `ChronosError`."""
@@ -148,16 +155,21 @@ class CommandDispatcher(AsyncDispatcher):
         self, request: Request, order: Order, log: LogWriter, lease: LeaseEnd
     ) -> Ran:
         if self._files and request.job.spec.reads_upstream_files:
-            find = partial(self._files.upstream_of, request)
+            find = partial(with_files, self._files, request, order)
             deadline_s = time.monotonic() + order.timeout_us / 1e6
             try:
-                upstream = await despite_outages(find, deadline_s, log.notice)
+                order = await despite_outages(find, deadline_s, log.notice)
             except ChronosError as error:
                 log.close()
                 return Ran(began=False, error=f"the command could not be started: {error}")
-            order = structs.replace(order, upstream=upstream, folder=self._files.folder_of(request))
         ran = await self._runner.run(order, log, lease)
         return await self._files.publish(order, ran) if self._files and ran.has_content else ran
+
+
+async def with_files(files: ClusterFiles, request: Request, order: Order) -> Order:
+    """Return an order with its upstream files and its working folder, or raise `ChronosError`."""
+    upstream = await files.upstream_of(request)
+    return structs.replace(order, upstream=upstream, folder=await files.folder_of(request))
 
 
 def result_of_run(

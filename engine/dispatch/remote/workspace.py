@@ -37,7 +37,7 @@ from engine.files.folder_layers import content_of, read_state
 from engine.files.store import Area
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.runs.stack import Stack
-from engine.model.runs.working_folder import FolderChanges
+from engine.model.runs.working_folder import Commits, FolderChanges
 from engine.model.targets.shell_command import Line
 
 PROBLEM_CHARS_MAX: Final = 500
@@ -66,7 +66,9 @@ class RemoteWorkspace:
         if files is None:
             raise Refusal("this node does not store code and files", is_final=True)
         self._request, self._files, self._clock = request, files, clock
-        self._order = structs.replace(order_of(request), folder=files.folder_of(request))
+        self._order = order_of(request)
+        self._keeps_folder = files.keeps_folder(request)
+        self._commits: Commits | None = None
         self._upstream: tuple[UpstreamFile, ...] | None = None
         self.results: Results | None = None
         self.error = ""
@@ -112,7 +114,7 @@ class RemoteWorkspace:
 
     @property
     def _code_folder(self) -> str:
-        return layout.CODE if self._order.folder is None else layout.LASTING_CODE
+        return layout.LASTING_CODE if self._keeps_folder else layout.CODE
 
     async def _folder_content(self, digest: str) -> Path:
         try:
@@ -125,7 +127,9 @@ class RemoteWorkspace:
         async def read(digest: str) -> bytes:
             return await asyncio.to_thread((await self._folder_content(digest)).read_bytes)
 
-        merged = await read_state(self._order.folder or (), read)
+        if self._commits is None:  # an upstream job may change its folder during the attempt
+            self._commits = await self._files.folder_of(self._request)
+        merged = await read_state(self._commits or (), read)
         with ExitStack() as stack:
             archive = await asyncio.to_thread(stack.enter_context, open_archive(code))
             yield await asyncio.to_thread(FolderStart, archive, merged)
@@ -172,10 +176,10 @@ class RemoteWorkspace:
 
     async def store(self, archive: AsyncGenerator[bytes, None], secrets: Sequence[str]) -> None:
         """Store the archive of the results on the nodes, and set `results`."""
-        if self._order.folder is None:
-            results = await self._read(archive, secrets, None)
-        else:
+        if self._keeps_folder:
             results = await self._read_with_folder(archive, secrets)
+        else:
+            results = await self._read(archive, secrets, None)
         self.results = await self._published(results)
 
     async def _read_with_folder(

@@ -244,21 +244,59 @@ def test_code_that_would_replace_the_data_of_runs_is_refused(project):
     assert stored(project, "history", "history.csv") == "day\nfrom the laptop\n1\n"
 
 
-def test_a_dependent_does_not_read_its_code_s_copy_of_what_its_upstream_changes(project):
-    project.write({"shop.db": "from the laptop\n"})
-    reader = job("reader", "cat shop.db", code=".", dependencies=["writer"])
-    project.apply(job("writer", "echo day >> shop.db", code="."), reader)
-    project.succeed("writer")
-    assert "writer has changed shop.db in its own working folder" in project.run("reader")["error"]
+def test_a_dependent_finds_the_latest_files_of_its_project_s_upstream_jobs(project):
+    project.write({"shop.csv": "from the laptop\n"})
+    extract = "mkdir -p data; echo 1 > data/$CHRONOS_EXECUTION_ID.csv; echo day >> shop.csv"
+    report = "cat data/*.csv total shop.csv | tee report.txt"
+    project.apply(
+        job("extract", extract, code="."),
+        job("sum", "cat data/*.csv | wc -l > total", code=".", dependencies=["extract"]),
+    )
+    project.write({"added-later.sh": "true"})
+    project.apply(job("report", report, code=".", dependencies=["sum"]))
+    for _ in range(2):
+        runs = [project.succeed(name) for name in ("extract", "sum", "report")]
+    assert runs[-1]["response"] == "1\n1\n2\nfrom the laptop\nday\nday\n"
+    listed = project.ctl("job", "folder", "report").stdout
+    assert "report.txt" in listed
+    assert "total" not in listed
 
 
-def test_a_dependent_does_not_succeed_on_an_empty_twin_of_its_upstream_s_database(project):
-    report = job("report", "touch new.db", code=".", dependencies=["extract"])
-    mail = job("mail", "touch sent.db", code=".", dependencies=["extract"])
-    project.apply(job("extract", "echo day >> new.db", code="."), report, mail)
-    project.succeed("extract")
-    assert "extract has new.db in its own working folder" in project.run("report")["error"]
-    project.succeed("mail")
+def test_a_dependent_does_not_get_the_files_of_another_project(project, tmp_path):
+    project.apply(job("foreign", "touch theirs", code="."))
+    project.succeed("foreign")
+    other = Project(tmp_path / "other", project.node)
+    other.write({"README": "other code"})
+    other.apply(job("separate", "ls", code=".", dependencies=["foreign"]))
+    assert other.succeed("separate")["response"] == "README\n"
+
+
+@pytest.mark.parametrize(("verb", "line"), [("changed", "echo x >> a.db"), ("deleted", "rm a.db")])
+def test_a_dependent_may_not_alter_its_upstream_s_data(project, verb, line):
+    dependent = job(verb, line, code=".", dependencies=[f"before-{verb}"])
+    project.apply(job(f"before-{verb}", f"echo {verb} >> a.db", code="."), dependent)
+    project.succeed(f"before-{verb}")
+    assert f"it {verb} a.db, which belongs to the job before-{verb}" in project.run(verb)["error"]
+
+
+def test_jobs_of_one_project_may_write_the_same_log_and_page(project):
+    write = "| tee page.html >> etl.log"
+    line = f"cat page.html; echo later {write}; cat etl.log"
+    later = job("later", line, code=".", dependencies=["earlier"])
+    project.apply(job("earlier", f"echo earlier {write}", code="."), later)
+    for _ in range(2):
+        project.succeed("earlier")
+        found = project.succeed("later")["response"]
+    assert found == "earlier\nlater\nlater\n"
+    assert stored(project, "later", "page.html") == "later\n"
+
+
+def test_a_dependent_does_not_choose_between_two_upstream_files_of_one_name(project):
+    sides = [job(name, f"echo {name} > sales.db", code=".") for name in ("east", "west")]
+    project.apply(*sides, job("both", "cat sales.db", code=".", dependencies=["east", "west"]))
+    for name in ("east", "west"):
+        project.succeed(name)
+    assert "west and east have different files named sales.db" in project.run("both")["error"]
 
 
 def test_a_retry_of_a_workflow_keeps_the_changes_of_its_finished_steps(project):
@@ -324,4 +362,7 @@ def test_a_folder_moves_between_workers_and_survives_the_leader_s_disk(tmp_path)
         project.node = nodes.leader()
         project.apply(job("roaming", {"run": line, "labels": {"pool": "b"}}, code="."))
         assert int(project.succeed("roaming")["response"]) == 4 << 20
+        reader = {"run": "wc -c < data.db", "labels": {"pool": "a"}}
+        project.apply(job("reader", reader, code=".", dependencies=["roaming"]))
+        assert int(project.succeed("reader")["response"]) == 4 << 20
         wait_for(lambda: not [*tmp_path.glob("[ab]/working-folders/stored/*/*")])
