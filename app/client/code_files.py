@@ -39,6 +39,11 @@ _PRIVATE_KEY: Final = re.compile(
     rb"-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\s|\\[rn])+(?:Proc-Type|[A-Za-z0-9+/]{40})"
     rb"|PuTTY-User-Key-File-\d:"
 )
+_DBT_PROFILES: Final = "profiles.yml"
+_DBT_PASSWORD: Final = re.compile(  # a value with {{ is a template, such as a call of env_var
+    rb"(?m)^[ \t]+(?:pass|password|token|client_secret|\w*secret_access_key):[ \t]+"
+    rb"""(?!.*\{\{)["']?[^\s"'#>|]"""
+)
 _LFS_POINTER: Final = b"version https://git-lfs.github.com/spec/"
 _DATA_DIRECTORY: Final = "it holds the data of a Chronos node or worker"
 
@@ -206,6 +211,11 @@ def _is_code(file: SourceFile, left_out: dict[str, str]) -> bool:
     if content.startswith(_LFS_POINTER):
         reason = f"{file.name} is only a pointer to a file in Git LFS"
         hint = "run git lfs pull, or list it in .chronosignore; for Git sync, commit it without LFS"
+        raise InvalidDocument([Problem("code", reason, hint)])
+    # Without the file, dbt would silently use the machine's own profiles.
+    if file.path.name == _DBT_PROFILES and _DBT_PASSWORD.search(content):
+        reason = f"{file.name} has a password, which every reader of the job could download"
+        hint = "store it as a secret, and write \"{{ env_var('DBT_ENV_SECRET_PASSWORD') }}\" there"
         raise InvalidDocument([Problem("code", reason, hint)])
     if _PRIVATE_KEY.search(content):
         left_out[file.name] = "it holds a private key; store that as a secret"

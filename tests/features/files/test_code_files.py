@@ -135,6 +135,19 @@ def test_a_pointer_of_git_lfs_is_refused(tmp_path):
         names(tmp_path)
 
 
+@pytest.mark.parametrize("line", ["password: hunter2", "pass: 'hunter2'", 'token: "dapi12"  # x'])
+def test_a_dbt_profile_with_a_password_is_refused(tmp_path, line):
+    write_files(tmp_path, {"dbt/profiles.yml": f"shop:\n  outputs:\n    dev:\n      {line}\n"})
+    with pytest.raises(InvalidDocument, match=r"dbt/profiles\.yml has a password"):
+        names(tmp_path)
+
+
+@pytest.mark.parametrize("value", ["\"{{ env_var('PASSWORD') }}\"", '""', "", "# none"])
+def test_a_dbt_profile_without_a_password_is_packed(tmp_path, value):
+    write_files(tmp_path, {"profiles.yml": f"dev:\n  password: {value}\n  user: dbt\n"})
+    assert names(tmp_path) == ["profiles.yml"]
+
+
 def test_secrets_and_links_out_of_the_folder_are_left_out_and_reported(tmp_path):
     folder = tmp_path / "job"
     secrets = {
