@@ -162,7 +162,10 @@ def _write(client: ApiClient, entries: Sequence[FileDocument]) -> dict[int, type
         try:
             documents = [entries[index] for index in batch]
             written = _send(client, documents, idempotency_key=new_request_id())
-        except (ApiError, Unreachable):
+        except (ApiError, Unreachable) as error:
+            is_refused = isinstance(error, ApiError) and error.status < 500
+            if is_refused and len(entries) == 1:  # so nothing has been written
+                raise
             print_notice(
                 f"writing stopped after {len(results)} of {len(entries)} changes, and some of the "
                 f"next {len(batch)} may be written too; to see what is left, run: chronosctl diff"
