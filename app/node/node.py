@@ -377,7 +377,7 @@ class Node:
         return self._features.alarms(namespaces)
 
     def free_full_disk(self) -> None:
-        """Delete old files and logs if the disk is full. It blocks, and works after a failure."""
+        """Delete old logs if the disk is full. It blocks, and works after a failure."""
         free_full_disk(self._dispatch.logs, self._replication.view)
 
     def end_tasks(self) -> None:
