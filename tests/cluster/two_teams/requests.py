@@ -44,7 +44,7 @@ def reads(team: Team) -> Iterator[tuple[Route, list[Request]]]:
         if "GET" in (route.methods or ()) and route.path_format not in SEPARATE:
             parameters = route.parameters if isinstance(route, ApiRoute) else ()
             queries = ["", *(f"?{name}={filters[name]}" for name in filters if name in parameters)]
-            if route.path_format.endswith(("/files/download", "/files/table")):
+            if route.path_format.endswith(("/files/download", "/files/table", "/folder/download")):
                 queries.append(f"?name={FILE}")
             if route.path_format.endswith("/code/changes"):
                 queries.append("?from_version=1")
@@ -87,7 +87,9 @@ def _paths(route: Route, team: Team) -> Iterator[str]:
     }
     if collection == "workflows":
         values["ref"] = [ids["workflow"]]
-    elif collection == "jobs" and ("/code" in path or path.endswith("/results")):
+    elif collection == "jobs" and (
+        "/code" in path or "/folder" in path or path.endswith("/results")
+    ):
         values["ref"] = [ids["command"]]
     elif collection == "jobs" and "/template" in path:
         values["ref"].append(ids["installed"])

@@ -20,6 +20,7 @@ import httpx
 
 from engine.core.version import VERSION
 from engine.files.code_archive import NewMember, write_archive
+from engine.files.folder_layers import Entry, Kind, encode_layer
 from engine.model.kinds import KINDS
 from tests.cluster.two_teams.canaries import Canaries, MockServer
 from tests.cluster.two_teams.users import User
@@ -265,7 +266,7 @@ class Team:
             "size_bytes": len(table),
             "digest": upload(self.worker, attempt, table),
         }
-        self.report(order, canary("output"), files=[file])
+        self.report(order, canary("output"), files=[file], folder=self._upload_folder(attempt))
         wait_for(lambda: "waiting" in json.dumps(user.get(self.workflow_run)["node_states"]))
         self._remember("waiting_run", user.start(ids["waiting"]))
         self._remember("open_command_run", user.start(ids["command"]))
@@ -292,6 +293,13 @@ class Team:
         path = user.get(f"bins/{self.name}/known")["capture_path"]
         captured = user.send("POST", path, {"order": canary("capture")})
         ids["capture"] = captured.headers["x-chronos-capture"]
+
+    def _upload_folder(self, attempt: str) -> Document:
+        """Upload a file of an attempt's working folder, and return the changes to report."""
+        content = self.canary("working-folder").encode()
+        digest = upload(self.worker, attempt, content, "&folder=true")
+        layer = {FILE: Entry(kind=Kind.FILE, size=len(content), digest=digest).succeeding(None)}
+        return {"layer": upload(self.worker, attempt, encode_layer(layer), "&folder=true")}
 
     def _install_template_with_code(self) -> None:
         name, query = f"{self.name}-code", f"?namespace={self.name}"
@@ -334,10 +342,16 @@ class Team:
         return list(handed["orders"])
 
     def report(
-        self, order: Document, output: str, by: User | None = None, files: Sequence[Document] = ()
+        self,
+        order: Document,
+        output: str,
+        by: User | None = None,
+        files: Sequence[Document] = (),
+        folder: Document | None = None,
     ) -> bool:
         """Report a command's end as the team's worker, and return whether it was accepted."""
         ran = {"began": True, "exit_status": 0, "output": output, "report": {"files": files}}
+        ran["folder"] = folder
         ended = {"execution_id": order["execution_id"], "attempt": 1, "took_us": 1, "ran": ran}
         return not (by or self.worker).post(f"workers/{self.name}/report", {"ended": [ended]})[
             "late"
@@ -360,10 +374,10 @@ class Team:
         self.canary.readable.add(identity)
 
 
-def upload(user: User, path: str, content: bytes) -> str:
+def upload(user: User, path: str, content: bytes, query: str = "") -> str:
     """Send code or a file, and return its hash."""
     digest = hashlib.sha256(content).hexdigest()
-    user.call("PUT", f"{path}/{digest}?size={len(content)}", content)
+    user.call("PUT", f"{path}/{digest}?size={len(content)}{query}", content)
     return digest
 
 
