@@ -205,10 +205,8 @@ def job_response(services: Services, job: Job) -> Document:
         "waited_for_by": [
             f"{dependent.namespace}/{dependent.name}" for dependent in view.waited_for_by(job.id)
         ],
+        "health": view.health(job, now).value,
     }
-    # An older node would refuse the field if a client sent the job back.
-    if view.rules().records_losses:
-        document["health"] = view.health(job, now).value
     if job.needs_review:
         document |= {"needs_review": True, "authored_by": list(job.authored_by)}
     elif job.approved_by:

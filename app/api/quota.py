@@ -22,6 +22,5 @@ async def count_test_request(request: Request, namespace: str) -> None:
     described = services.view.resource(key_of("namespace", "", namespace))
     if described is None or PER_MINUTE not in described.body.get("quotas", {}):
         return
-    command, proposer = CountTestRequest(namespace=namespace), services.gate.proposer
-    if proposer.is_supported(command):
-        await proposer.propose(command, services.config.cluster.node_id, "")
+    command = CountTestRequest(namespace=namespace)
+    await services.gate.proposer.propose(command, services.config.cluster.node_id, "")

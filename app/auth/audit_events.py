@@ -65,14 +65,12 @@ class AccessAuditor:
 
     Args:
         node: this node's ID, recorded as the actor that uses secrets and proposes commands.
-        level: returns the log format level that all nodes understand.
     """
 
-    def __init__(self, node: str, store: Store, clock: Clock, level: Callable[[], int]):
+    def __init__(self, node: str, store: Store, clock: Clock):
         self._node = node
         self._store = store
         self._clock = clock
-        self._level = level
         self._lock = threading.Lock()
         self._tallies: dict[AccessEvent, _Tally] = {}
         self._waiting: list[Attempt] = []
@@ -124,8 +122,6 @@ class AccessAuditor:
 
         Concurrent calls are safe.
         """
-        if self._level() < NoteAttempts.LEVEL:
-            return
         due = self._due(whole=whole)
         with self._lock:
             waiting, self._waiting = self._waiting + due, []

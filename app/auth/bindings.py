@@ -100,7 +100,7 @@ class Bindings:
     async def record_session(self, session: Session) -> None:
         """Store the groups of a single sign-on session whose login could not store them.
 
-        This happens if the cluster had no leader at the time, or one on an older release.
+        This happens if the cluster had no leader at the time.
         """
 
         def change() -> RecordIdentity | None:
@@ -203,7 +203,7 @@ class Bindings:
 
         Failures are logged and do not refuse the caller.
         """
-        if change() is None or self._view.level() < RecordIdentity.LEVEL:
+        if change() is None:
             return
         async with self._writing:
             for _ in range(_ATTEMPTS):  # another node may have written first

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
 from typing import Final
 
 import structlog
@@ -33,15 +32,15 @@ class LastUse:
         """Return when an API key was last used on this node since it started, or 0."""
         return self._uses.get(key, 0)
 
-    async def run(self, node: str, store: Store, level: Callable[[], int]) -> None:
+    async def run(self, node: str, store: Store) -> None:
         """Write new API key uses to the Raft log every few minutes, until cancelled."""
         while True:
             await asyncio.sleep(FLUSH_INTERVAL_S)
-            await self.flush_uses(node, store, level)
+            await self.flush_uses(node, store)
 
-    async def flush_uses(self, node: str, store: Store, level: Callable[[], int]) -> None:
+    async def flush_uses(self, node: str, store: Store) -> None:
         """Write new API key uses to the Raft log, keeping them for the next try on failure."""
-        if not self._new or level() < NoteUses.LEVEL:
+        if not self._new:
             return
         batch, self._new = self._new, {}
         try:

@@ -72,7 +72,6 @@ class Rehearsal:
         self._agenda = Agenda(
             view,
             self.clock,
-            level=lambda: LEVEL,
             on_planned=lambda _: None,
             regions=RegionRouter(view, self.clock, lambda: None),
         )

@@ -54,7 +54,7 @@ class CatchUp:
         if self.is_complete:
             return None
         raft, stored = self._node.raft.status(), self._node.history.progress.watermark
-        if not raft.has_caught_up:
+        if not self._has_log():
             step = "copying the log" if raft.leader else "waiting for a leader"
             return f"{step}, at entry {raft.applied_index:,}"
         if self._target is None:
@@ -77,7 +77,7 @@ class CatchUp:
     async def run(self) -> None:
         """Follow the node's progress, until cancelled."""
         node = self._node
-        while not node.raft.status().has_caught_up:  # noqa: ASYNC110  # set in Raft's thread
+        while not self._has_log():  # noqa: ASYNC110  # set in Raft's thread
             await asyncio.sleep(LOG_POLL_S)
         try:
             await node.keyring.fetch()
@@ -91,6 +91,9 @@ class CatchUp:
             await wait_for_next_poll(HISTORY_POLL_S)
             if not self.is_complete:
                 await self._wait_for_history(node.view.applied_index)
+
+    def _has_log(self) -> bool:
+        return self._node.raft.status().has_caught_up and self._node.view.is_migrated
 
     async def _wait_for_history(self, index: int) -> None:
         history, clock = self._node.history, self._node.clock

@@ -62,7 +62,6 @@ class NodeContext:
     gate: Gate
     egress: Egress
     epoch: Callable[[], int]
-    level: Callable[[], int]
     is_standby: Callable[[], bool]
     peers: Peers
     peer_tokens: Sequence[str]

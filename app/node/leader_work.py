@@ -54,18 +54,18 @@ class LeaderWork:
     ) -> LeaderWork:
         """Create the engine's leader tasks from the components of a node."""
         node, store, clock = replication.id, replication.store, replication.clock
-        epoch, level = replication.epoch, replication.level
+        epoch = replication.epoch
         worker = dispatch.worker
-        watchdog = Watchdog(node, store, worker, dispatch.outbox, level)
+        watchdog = Watchdog(node, store, worker, dispatch.outbox)
         resets = TimeResetHistory(replication.history)
-        time_corrector = LogTimeCorrector(node, store, clock, resets, level)
+        time_corrector = LogTimeCorrector(node, store, clock, resets)
         event_runs = EventRuns(node, store, epoch)
         replication.replica.subscribe(event_runs.on_committed, contain_errors=True)
-        targets = TargetCoordinator(node, store, worker.guards, epoch=epoch, level=level)
+        targets = TargetCoordinator(node, store, worker.guards, epoch=epoch)
         engine_tasks: dict[str, Work] = {
             "events": event_runs.run,
             "leases": LeaseMonitor(
-                node, store, clock, level=level, poll_targets=dispatch.feed.poll_accepted
+                node, store, clock, poll_targets=dispatch.feed.poll_accepted
             ).run,
             "target-guards": targets.run,
         }

@@ -15,8 +15,6 @@ from engine.state.node_leases import is_on_node
 from engine.state.view import View
 
 TRANSFER_TIMEOUT_S = 3.0
-MIXED_DRAIN_S = 0.5
-"""Seconds that a stopping leader waits for attempts that an older release would send again."""
 POLL_INTERVAL_S = 0.02
 
 
@@ -65,12 +63,10 @@ class LeadershipTransfer:
                 raise Refused("CONFLICT", f"{message}: it cannot become leader")
         await asyncio.to_thread(self._raft.transfer, address)
 
-    async def before_stop(self, is_idle: Callable[[], bool]) -> None:
+    async def before_stop(self) -> None:
         """Transfer leadership before this node stops."""
         if not self._leads():
             return
-        if not self._view.rules().leases_node_attempts:
-            await _wait_until(is_idle, MIXED_DRAIN_S)
         self._raft.transfer(None)
         await _wait_until(lambda: not self._leads(), TRANSFER_TIMEOUT_S)
 
@@ -80,7 +76,7 @@ class LeadershipTransfer:
         def is_recovered() -> bool:
             return is_idle() or all(run.lease for run in running_on(self._view, node))
 
-        if self._view.rules().leases_node_attempts and self._raft.status().role != "leader":
+        if self._raft.status().role != "leader":
             await _wait_until(is_recovered, TRANSFER_TIMEOUT_S)
 
     def _leads(self) -> bool:

@@ -111,7 +111,6 @@ class Node:
             replication.store,
             replication.clock,
             tick_us=config.scheduler.tick_interval_us,
-            level=replication.level,
             on_planned=dispatch.feed.expect,
             is_sending=lambda: dispatch.worker.is_sending,
             live_nodes=self._live_nodes,
@@ -198,7 +197,6 @@ class Node:
             gate=self._create_gate(),
             egress=dispatch.egress,
             epoch=replication.epoch,
-            level=replication.level,
             is_standby=self.history.is_standby,
             peers=replication.peers,
             peer_tokens=replication.tokens,
@@ -276,7 +274,7 @@ class Node:
             self.raft.withdraw_candidacy()
             if self._tasks:
                 self._tasks[0].cancel()  # leadership: stop planning before the transfer
-                await replication.hand_over.before_stop(self._is_idle)
+                await replication.hand_over.before_stop()
                 await replication.hand_over.wait_for_recovery(self.id, self._is_idle)
                 await self._drain()
             replication.live.stop()  # event streams never end, and the API waits for responses
@@ -310,7 +308,7 @@ class Node:
             async with asyncio.timeout(timeout_s):
                 while monitor.is_awaited and not (self.failed.is_set() or self.skips_drain):
                     await asyncio.sleep(DRAIN_POLL_S)
-                    await replication.hand_over.before_stop(lambda: True)  # it may be elected again
+                    await replication.hand_over.before_stop()  # it may be elected again
         await monitor.terminate_all()
 
     def _start_tasks(self, *, is_restart: bool) -> list[asyncio.Task[None]]:
@@ -353,7 +351,7 @@ class Node:
             ),
             spawn(
                 "api-key-usage",
-                partial(key_usage.run, replication.id, replication.store, replication.level),
+                partial(key_usage.run, replication.id, replication.store),
             ),
             spawn("preloader", replication.preloader.run),
             spawn("access-attempts", replication.attempts.run),
@@ -432,8 +430,7 @@ class Node:
         tls = self._api.tls
         if tls is not None and tls.renew():
             self._replication.peers.renew()
-        # Older nodes would drop it from their state.
-        if tls is None or not self._replication.view.rules().stores_node_certificates:
+        if tls is None:
             return self._registration
         return structs.replace(self._registration, certificate=tls.certificate)
 

@@ -7,7 +7,7 @@ from app.node.ports import is_listening
 from engine.raft.membership import MembershipError
 from engine.raft.pysync.bootstrap import replay_log
 from engine.raft.replica import Replica
-from engine.state.levels import rules_at
+from engine.state.migrations.releases import predates_cluster_ids
 
 
 def check_older_data(config: Config) -> None:
@@ -23,7 +23,7 @@ def check_older_data(config: Config) -> None:
     nodes = replica.view.nodes()
     addresses = {node.raft_address for node in nodes}
     is_outvoted = 2 * len(set(raft.peers) - addresses) > len(raft.peers) + 1
-    is_older = not all(rules_at(node.level).has_cluster_id for node in nodes)
+    is_older = any(map(predates_cluster_ids, nodes))
     if is_older and is_outvoted and replica.view.count_jobs()[0]:
         raise MembershipError(
             f"{cluster.data_dir} has an older release's data that its peers do not have; start "

@@ -42,8 +42,7 @@ async def keep_registered(
         command = Barrier() if is_name_taken() else now
         try:
             await store.propose(command, actor=now.node, request_id=new_request_id())
-            if store.view.awaits_conversion and store.view.rules().shows_behavior_in_documents:
-                # This node was upgraded last. The first entry of the new level converts the jobs.
+            if store.view.awaits_migration:  # this node was upgraded last
                 await store.propose(Barrier(), actor=now.node, request_id=new_request_id())
         except ChronosError as error:
             log.info("node not registered with the cluster yet", reason=str(error))

@@ -34,6 +34,7 @@ from engine.raft.membership import (
     open_membership,
     read_membership,
 )
+from engine.raft.older_nodes import LoggedLevels
 from engine.raft.pysync.node import RaftNode
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
@@ -149,9 +150,12 @@ class Replication:
             on_role=on_role,
             on_fatal=on_fatal,
             on_membership=self._on_membership,
+            logged_levels=self._logged_levels,
         )
         self._released_bytes = 0
         self.replica.subscribe(self._release_memory)
+        self._has_older_state = False
+        self.replica.subscribe(self._snapshot_after_migration)
         self.store = RaftStore(self.raft, self.replica, self.clock)
         self.leader_calls = LeaderClient(
             self.raft, address=raft.address, tokens=tokens, peers=self.peers
@@ -166,7 +170,7 @@ class Replication:
             tokens=tokens,
         )
         view.cipher = self.keyring
-        self.attempts = AccessAuditor(self.id, self.store, self.clock, self.level)
+        self.attempts = AccessAuditor(self.id, self.store, self.clock)
         self.keyring.active_key = view.active_key
         self.keyring.on_open = self.attempts.use
 
@@ -174,10 +178,6 @@ class Replication:
         """Replace the Raft secrets. The node's parts share both lists, so they change in place."""
         self.raft.set_secrets(*secrets)
         self.settings.secrets[:], self.tokens[:] = secrets, peer_tokens(*secrets)
-
-    def level(self) -> int:
-        """Return the newest Raft log format version that every node understands."""
-        return self.view.level()
 
     def peer_count(self) -> int:
         """Return the number of other voters."""
@@ -189,10 +189,21 @@ class Replication:
 
     def _on_membership(self, membership: Membership) -> None:
         names = {member.address: member.name for member in membership.members}
-        self.view.roster = Roster(membership.voters, names if membership.version else {})
-        self.history.connection.is_single_node = membership.voters == {
-            self.config.cluster.raft.address
-        }
+        own_address = self.config.cluster.raft.address
+        self.view.roster = Roster(
+            membership.voters, names if membership.version else {}, own_address
+        )
+        self.history.connection.is_single_node = membership.voters == {own_address}
+
+    def _logged_levels(self) -> LoggedLevels:
+        levels = {node.raft_address: node.level for node in self.view.members()}
+        return LoggedLevels(self.view.is_migrated, levels)
+
+    def _snapshot_after_migration(self, _committed: Committed) -> None:
+        """Compact the entries of older releases, so that no restart or new peer replays them."""
+        if self._has_older_state and self.view.is_migrated:
+            self.raft.force_snapshot()
+        self._has_older_state = not self.view.is_migrated
 
     def note_use(self, name: str) -> None:
         """Record in the audit log that a secret stored on this machine was used."""
@@ -208,6 +219,7 @@ class Replication:
     # Accessors for the parts that are created before the view exists.
 
     def _on_restore(self, index: int) -> None:
+        self._has_older_state = not self.view.is_migrated
         self.live.record_restore(index)
         for listener in self.restore_listeners:
             listener()

@@ -85,7 +85,7 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
     parent = view.execution(run.part.run) if run.part else None
     if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
         result = redact_result(result, texts)
-        if is_success and named and result.output and view.rules().records_attempt_reports:
+        if is_success and named and result.output:
             # A step that is repeated on its own passes its outputs to a later resume.
             return structs.replace(result, output=bundled(named, result.output, None))
         return result
@@ -100,7 +100,7 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
         view.sensitive_paths(workflow), "steps", step
     ):
         result = _without_condition_values(request, result)
-    if graph.reads_named_outputs and view.rules().records_attempt_reports:
+    if graph.reads_named_outputs:
         named = masked_outputs(view, workflow, step, named)
         found += [text for value in named.values() for text in concealed_texts(*value)]
         result = _with_shown_outputs(result, named)

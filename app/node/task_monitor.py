@@ -20,11 +20,6 @@ from engine.core.waiting import wait_for_next_poll
 from engine.state.messages.cluster import NodeRegistered
 
 PATH: Final = "/internal/tasks?full=true"
-VERSION_WITHOUT_REPORTS: Final = "0.1.0"
-"""Nodes of this version are not polled: they would audit each poll as a failed login.
-
-They do not serve `PATH`.
-"""
 POLL_S: Final = 2.5
 TIMEOUT_S: Final = 3.0
 MISSES_MAX: Final = 5
@@ -32,14 +27,14 @@ MISSES_MAX: Final = 5
 
 
 class NodeReport(msgspec.Struct, frozen=True):
-    """A node's report about itself. Chronos 0.1.2 reports just the failing tasks.
+    """A node's report about itself.
 
     Attributes:
         progress: what the node still lacks, while it is catching up.
-        alarms: its own alarms, except those of its tasks, which 0.1.3 would show twice.
+        alarms: its own alarms, except those of its tasks.
         feature_alarms: the alarms of its features, as a reader of all namespaces sees them.
         lags: on the leader, how many log entries each member lacks, by Raft address.
-        settings: the settings that it runs with. Chronos 0.1.3 reports none.
+        settings: the settings that it runs with.
         has_logs: whether it stores logs of runs, which a node with an empty disk must fetch.
     """
 
@@ -100,7 +95,7 @@ class TaskMonitor(Collector):
 
     def _urls(self) -> dict[str, str]:
         peers = self._peers()
-        return {node.node: url for node, url in peers if node.version != VERSION_WITHOUT_REPORTS}
+        return {node.node: url for node, url in peers}
 
     async def run(self, on_polled: Callable[[], None]) -> None:
         """Poll the peers for their reports, until cancelled."""

@@ -10,7 +10,6 @@ from typing import Any, Final
 
 from msgspec import UNSET, structs
 
-from app.writes.level import ClusterLevel
 from app.writes.policies import REQUEST_WARNINGS, Policies, PolicyViolationError, add_warning
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job, needs_upstream_outputs, values_not_stored
@@ -75,11 +74,9 @@ class Executions:
         find_work: FindWork,
         found_upto: Callable[[int], int],
         policies: Policies,
-        level: ClusterLevel,
         now_us: Callable[[], Instant],
     ):
         self._now_us = now_us
-        self._level = level
         self._proposer = proposer
         self._view = view
         self._find = find
@@ -118,12 +115,11 @@ class Executions:
                 (Problem("version", message, "roll back to that version first"),),
             )
         job = self._view.requested_version(job, version)
-        is_traced = self._level.rules.propagates_trace_context
         command = TriggerJob(
             job_id=job.id,
             execution_id=requested_execution_id(job.id, request_id),
             version=self._canary_version(job),
-            traceparent=valid_traceparent(traceparent) if is_traced else "",
+            traceparent=valid_traceparent(traceparent),
             inputs=await self._stored_inputs(job, inputs or {}),
         )
         execution = await self._start(command, actor, request_id)
@@ -162,12 +158,9 @@ class Executions:
                 self._proposer.check(marking, actor)
                 check_mark(self._view, job, node, actor)
         command = await self._with_overrides(job, command, overrides or {})
-        command = structs.replace(command, planned_at=planned_at)
-        needs_checkpoint = checkpoint.entries or checkpoint.sub_runs or checkpoint.marks
-        if self._level.rules.has_checkpoints or needs_checkpoint:
-            command = structs.replace(command, checkpoint=checkpoint, force=force)
-        else:
-            command = structs.replace(command, kept=checkpoint.steps)
+        command = structs.replace(
+            command, planned_at=planned_at, checkpoint=checkpoint, force=force
+        )
         return await self._start(command, actor, request_id)
 
     async def check_restart(self, run: str, overrides: Mapping[str, Any], *, actor: str) -> None:
@@ -466,7 +459,7 @@ class Executions:
         The history is checked too, because it remembers requests for longer than the Raft state
         does.
         """
-        identity, change = command.execution_id, None
+        identity = command.execution_id
         if self._proposer.earlier_result(request_id) is None:
             self._proposer.check(command, actor)
             job = self._view.requested_version(
@@ -478,8 +471,6 @@ class Executions:
             self._check_policies(job, change)
             self._check_residency(job)
             command = await asyncio.to_thread(self._compared_with_work, job, command)
-        if not self._level.rules.has_run_contexts:
-            command = _without_context(command, known_job(self._view, command.job_id), change)
 
         def make() -> TriggerJob:
             forgotten = self._view.applied_index - REQUESTS_MAX  # the state covers later requests
@@ -525,18 +516,6 @@ def _warn_about_unread_inputs(job: Job, inputs: Mapping[str, Any]) -> None:
             f"the job for another day, use chronosctl job run {job.namespace}/{job.name} --date DAY"
         )
         add_warning("job", (job.namespace, job.name), f"inputs.{name}", message)
-
-
-def _without_context(command: TriggerJob, job: Job, change: Change | None) -> TriggerJob:
-    """Return a command for nodes below level 5, which need the evaluated request."""
-    inputs = (command.repeats.inputs if command.repeats else {}) | command.inputs
-    return structs.replace(
-        command,
-        repeats=None,
-        planned_at=None,
-        change=change,
-        inputs=inputs if job.spec.is_workflow else {},
-    )
 
 
 class _AlreadyRan(Exception):

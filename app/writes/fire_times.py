@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from app.writes.level import ClusterLevel
 from app.writes.policies import add_warning
 from app.writes.schedule_edits import first_undecided_fire, schedule_handover
 from engine.core.clock import MINUTE_US, rfc3339
@@ -41,9 +40,8 @@ _MOVED: Final = "the next run changes"
 class FireTimes:
     """Computes the fire times of jobs and job specs, taking their calendars into account."""
 
-    def __init__(self, store: Store, level: ClusterLevel):
+    def __init__(self, store: Store):
         self._store = store
-        self._level = level
 
     def calendar_version(self, spec: JobSpec) -> int:
         """Return the version of a job spec's calendar. Read it before computing fire times."""
@@ -97,7 +95,7 @@ class FireTimes:
         from engine.timing.moves import find_move  # few edits get here
 
         view, now = self._store.view, self._store.now_us()
-        if spec.region_config or not view.rules().hands_over_moved_fire_times:
+        if spec.region_config:
             return None
         is_move = find_move(job.spec.timing, spec.timing, job.id, now) is not None
         return view.handover(job.id, spec, now) if is_move else None
@@ -144,7 +142,7 @@ class FireTimes:
             return None
         is_shared = spec.region_config or view.locator.other_runners(job)
         is_relative = is_reboot(spec.schedule) or period_of(spec, spec.fires(job.id, None))
-        if is_shared or is_relative or not self._level.rules.hands_over_calendar_edits:
+        if is_shared or is_relative:
             return None
         return view.calendar_handover(job, spec, self._store.now_us(), closures)
 
@@ -164,7 +162,7 @@ class FireTimes:
         """Return a record that skips a job's due, unprocessed fire times when the job is edited."""
         view, now = self._store.view, self._store.now_us()
         first = view.next_us(job.id)
-        if first is None or first > now or not self._level.rules.edits_decide_due_fires:
+        if first is None or first > now:
             return None
         reason = f"superseded: {cause} came before it was decided"
         if regions := view.locator.other_runners(job):

@@ -13,7 +13,6 @@ from app.node.keyring import Keyring
 from app.writes.executions import Executions, FindContexts, FindExecution, FindWork
 from app.writes.fire_times import FireTimes
 from app.writes.jobs import CheckJobs, FillTemplate, Jobs, StoreCode, refuse_code, refuse_template
-from app.writes.level import ClusterLevel
 from app.writes.namesakes import FindHistory, FindVersion
 from app.writes.policies import Policies
 from app.writes.proposer import OnForbidden, Proposer
@@ -83,15 +82,13 @@ class Gate:
         self.find_taken = find_taken
         self.found_upto = found_upto
         self.view = view = store.view
-        self.level = level = ClusterLevel(view)
-        self.fires = FireTimes(store, level)
-        self.proposer = proposer = Proposer(store, level, is_held, on_forbidden, keyring.ready)
+        self.fires = FireTimes(store)
+        self.proposer = proposer = Proposer(store, is_held, on_forbidden, keyring.ready)
         self.policies = policies = Policies(view, clock)
         self.jobs = Jobs(
             proposer,
             view,
             self.fires,
-            level,
             policies,
             clock,
             defaults or Defaults(),
@@ -108,7 +105,6 @@ class Gate:
             find_work,
             found_upto,
             policies,
-            level,
             store.now_us,
         )
         self.resources = Resources(

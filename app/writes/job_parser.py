@@ -9,7 +9,6 @@ from msgspec import structs
 
 from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.job_checks import job_warnings, surprising_fields
-from app.writes.level import ClusterLevel
 from app.writes.policies import add_warning, warn
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.compatibility import Behavior
@@ -24,9 +23,8 @@ from engine.state.view import View
 class JobParser:
     """Checks job documents against the cluster's state and log format level."""
 
-    def __init__(self, view: View, level: ClusterLevel, defaults: Defaults):
+    def __init__(self, view: View, defaults: Defaults):
         self._view = view
-        self._level = level
         self._defaults = defaults
 
     def parse(self, document: Mapping[str, Any], stored: Job | None = None) -> tuple[JobSpec, bool]:
@@ -40,9 +38,6 @@ class JobParser:
         if calendar and calendar.namespace and calendar.namespace != spec.namespace and not is_kept:
             reason = f"{calendar.name} belongs to the namespace {calendar.namespace}"
             raise InvalidDocument([Problem("calendar", reason, "use a shared calendar, or a copy")])
-        if spec.schedule_seed and not self._level.rules.knows_machines:
-            warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
-            spec = structs.replace(spec, schedule_seed="")
         if spec.code and (spec.region_config or self._view.locator.is_shared(spec)):
             reason = "stays in this cluster, so the job cannot be shared with other regions"
             hint = "remove region_config, and exclude the job from placement rules"
@@ -51,11 +46,6 @@ class JobParser:
             self.warn_about_machine(spec)
         for problem in surprising_fields(document, spec, stored):
             warn(spec, problem)
-        if spec.repeatable and not self._level.rules.has_repeatable_jobs:
-            spec = structs.replace(spec, repeatable=False)  # the short form must still be accepted
-            if document.get("repeatable"):
-                reason = "repeatable is ignored while a node runs release 0.1.4 or earlier"
-                warn(spec, Problem("repeatable", reason, "upgrade all nodes, and set it again"))
         if spec.has_expressions:
             check_upstream_names(spec)
         if spec.inputs or spec.is_workflow:
@@ -72,8 +62,6 @@ class JobParser:
             warn(spec, Problem("catch_up_window", reason, "set the command's max_wait for that"))
         if spec.is_workflow or not (stored or spec.has_expressions):
             return spec, enabled
-        if not self._level.rules.has_run_contexts:
-            spec = structs.replace(spec, has_expressions=False)
         if Behavior.EXPRESSIONS_ARE_TEXT in spec.compatibility and not spec.has_expressions:
             return spec, enabled
         if not spec.has_expressions and evaluates_expressions(spec, None):

@@ -16,7 +16,6 @@ from app.writes.followed_jobs import check_creation, check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
 from app.writes.job_checks import why_git_reverts
 from app.writes.job_parser import JobParser
-from app.writes.level import ClusterLevel
 from app.writes.namesakes import DeletedJob
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
@@ -131,7 +130,6 @@ class Jobs:
         proposer: Proposer,
         view: View,
         fires: FireTimes,
-        level: ClusterLevel,
         policies: Policies,
         clock: Clock,
         defaults: Defaults,
@@ -142,12 +140,11 @@ class Jobs:
         self._proposer = proposer
         self._view = view
         self._fires = fires
-        self._edits = TimedEdits(fires, level)
-        self._level = level
+        self._edits = TimedEdits(fires)
         self._policies = policies
         self._clock = clock
         self.defaults = defaults
-        self._parser = JobParser(view, level, defaults)
+        self._parser = JobParser(view, defaults)
         self._check = check
         self.fill_template = fill_template
         self.store_code = store_code
@@ -297,15 +294,13 @@ class Jobs:
             if spec.namespace != present.namespace and self._view.open_executions(job.id):
                 reason = f"the job's open runs stay in {present.namespace}"
                 hint = "later edits do not apply to them; cancel those that should not finish"
-                if not self._level.rules.keeps_runs_in_namespace:
-                    hint = "until all nodes are upgraded, waiting runs and retries follow the job"
                 warn(spec, Problem("namespace", reason, hint))
             version = (if_version or present.version) + 1
             command = structs.replace(
                 self._edits.edit(present, spec, enabled, f"version {version} by {actor}"),
                 if_version=_expected_version(present, spec, actor, if_version),
                 comment=comment,
-                origin=origin if self._level.rules.records_version_origins else None,
+                origin=origin,
                 canary=canary,
                 generation=shared.generation if shared else 0,
                 ping_key=self._ping_key(spec, present.spec, shared),
@@ -340,7 +335,7 @@ class Jobs:
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
 
     def _with_secrets(self, spec: JobSpec, secrets: TemplateSecrets | None) -> JobSpec:
-        if secrets is None or not self._level.rules.stores_template_secrets:
+        if secrets is None:
             return spec
         return structs.replace(spec, template_secrets=secrets.by_variable)
 
@@ -356,8 +351,7 @@ class Jobs:
         return holders_after(self._view, actor, before, entered)
 
     def _records_holders(self, spec: JobSpec) -> bool:
-        is_template_request = TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)
-        return is_template_request and self._level.rules.records_secret_holders
+        return TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)
 
     async def set_enabled(self, ref: str, enabled: bool, *, actor: str, request_id: str) -> Job:
         """Enable or disable a job. A user who enables it also approves its version.
@@ -382,15 +376,13 @@ class Jobs:
                 return EnableJob(
                     id=job.id,
                     next_us=self._fires.resumed(present),
-                    is_exact=self._level.rules.edits_decide_due_fires,
+                    is_exact=True,
                     by_calendar=by_calendar,
-                    generation=self._level.generation_if_supported(present.generation),
+                    generation=present.generation,
                     review=self._review(actor, job, job.spec, enables=True),
                 )
             superseded = self._fires.due(present, f"the job was disabled by {actor}")
-            return DisableJob(
-                id=job.id, superseded=superseded, is_exact=self._level.rules.edits_decide_due_fires
-            )
+            return DisableJob(id=job.id, superseded=superseded, is_exact=True)
 
         await self._proposer.decide(switch, actor, request_id)
         return self._view.job(job.id) or structs.replace(job, enabled=enabled)
@@ -421,8 +413,7 @@ class Jobs:
             if shared.authors == (before.authored_by if before else ()):
                 return None
             return Review(approves=before.version if before else 0, authors=shared.authors)
-        review = review_of_write(self._view, actor, before, spec, enables=enables)
-        return review if review and self._level.rules.has_reviews else None
+        return review_of_write(self._view, actor, before, spec, enables=enables)
 
     async def delete(
         self, ref: str, *, actor: str, request_id: str, deleted_with: tuple[JobId, ...] = ()
@@ -443,7 +434,7 @@ class Jobs:
             return DeleteJob(
                 id=job.id,
                 superseded=superseded,
-                is_exact=self._level.rules.edits_decide_due_fires,
+                is_exact=True,
                 deleted_with=deleted_with,
             )
 
@@ -462,8 +453,6 @@ class Jobs:
         user_fields: Mapping[str, Any] | None = None,
     ) -> JobSpec:
         """Return a job spec that records which fields the user explicitly set to their defaults."""
-        if not self._level.rules.records_written_fields:
-            return spec
         stated = without_defaulted_fields(document, spec, self.defaults)
         written = explicit_field_markers(stated, spec, job.spec if job else None, user_fields)
         changed = structs.replace(spec, written=written)
@@ -560,7 +549,7 @@ class Jobs:
         an earlier URL never becomes valid again.
         """
         heartbeat = heartbeat_of(spec)
-        if heartbeat is None or not self._level.rules.has_ping_keys:
+        if heartbeat is None:
             return ""
         if shared is not None:
             return shared.ping_key

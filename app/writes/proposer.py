@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from app.writes.allowed_machines import check_machines
 from app.writes.destinations import check_destinations
-from app.writes.level import ClusterLevel
+from app.writes.level import check_level
 from app.writes.references import for_caller
 from app.writes.refused import Refused, forbidden, own_change, refused, suspended
 from engine.core.ids import sent_under, sub_request_id
@@ -57,7 +57,6 @@ class Proposer:
     def __init__(
         self,
         store: Store,
-        level: ClusterLevel,
         is_held: Callable[[], bool],
         on_forbidden: OnForbidden = lambda *_: None,
         make_key: Callable[[], Awaitable[None]] | None = None,
@@ -65,7 +64,6 @@ class Proposer:
         self._make_key = make_key
         self._on_forbidden = on_forbidden
         self._store = store
-        self._level = level
         self._is_held = is_held
 
     async def send(self, command: Command, actor: str, request_id: str) -> Result:
@@ -80,17 +78,13 @@ class Proposer:
             raise Refused("CONFLICT", _STANDBY_MESSAGE)
         if isinstance(command, TriggerJob | StartBackfill):
             self._check_runs(command, request_id)
-        await self._level.check(command)
+        await check_level(self._store.view, command)
         if self._make_key is not None and _gives_tokens(command):
             await self._make_key()
         result = await self._store.propose(command, actor=actor, request_id=request_id)
         if isinstance(result, Rejected) and is_in_use_rejection(result):
             return await asyncio.to_thread(for_caller, self._store.view, command, actor, result)
         return result
-
-    def is_supported(self, command: Command) -> bool:
-        """Return whether all nodes support a command."""
-        return self._level.supports(command)
 
     def check(self, command: Command, actor: str) -> None:
         """Check the caller's permissions for a command, and the hosts and machines that it uses.

@@ -91,7 +91,7 @@ def with_renamed_dependents(
     Dependents in other namespaces are not changed, so they still make the rename fail.
     """
     is_renamed = spec.name != job.name and spec.namespace == job.namespace
-    if not (is_renamed and view.rules().renames_dependencies):
+    if not is_renamed:
         return changes
     changed = {other.id: (other, new) for other, new in changes}
     for other in view.waited_for_by(job.id):

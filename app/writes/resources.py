@@ -369,7 +369,6 @@ class Resources:
             )
             problem = Problem("version", message, "enter the secret again")
             raise Refused("CONFLICT", message, (problem,))
-        continues_versions = stored is None and self._view.rules().continues_resource_versions
         try:
             saved = await self.save(
                 kind,
@@ -378,7 +377,7 @@ class Resources:
                 actor=actor,
                 request_id=request_id,
                 comment=f"rollback to version {number}",  # `resource_versions.sql` looks for it
-                previous_version=versions[0]["version"] if continues_versions else 0,
+                previous_version=versions[0]["version"] if stored is None else 0,
             )
         except InvalidDocument as error:
             message = f"version {number} cannot be restored: {error.problems[0]}"

@@ -40,7 +40,7 @@ def schedule_handover(
     is_retimed = job.spec.timing != spec.timing
     # Regions share a job's schedule, but not its past.
     is_shared = spec.region_config or view.locator.other_runners(job)
-    if is_shared or spec.runs_elsewhere or not view.rules().has_periods:
+    if is_shared or spec.runs_elsewhere:
         return None
     if bool(spec.covers) != bool(job.spec.covers):
         _warn_about_shifted_dates(view, job, spec, now_us)

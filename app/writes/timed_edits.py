@@ -5,7 +5,6 @@ from __future__ import annotations
 from msgspec import structs
 
 from app.writes.fire_times import FireTimes
-from app.writes.level import ClusterLevel
 from app.writes.policies import REQUEST_WARNINGS
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.messages.jobs import UpdateJob
@@ -14,9 +13,8 @@ from engine.state.messages.jobs import UpdateJob
 class TimedEdits:
     """Plans edits from the current state. They are refused if a fire time is decided meanwhile."""
 
-    def __init__(self, fires: FireTimes, level: ClusterLevel):
+    def __init__(self, fires: FireTimes):
         self._fires = fires
-        self._level = level
 
     def edit(self, job: Job, spec: JobSpec, enabled: bool, cause: str) -> UpdateJob:
         """Return an edit with its next fire time, and with the due ones that it skips."""
@@ -30,7 +28,7 @@ class TimedEdits:
             enabled=enabled,
             next_us=self._fires.resumed(structs.replace(job, spec=spec)) if enabled else None,
             superseded=None if keeps else self._fires.due(job, cause),
-            is_exact=self._level.rules.edits_decide_due_fires,
+            is_exact=True,
             by_calendar=by_calendar,
         )
 

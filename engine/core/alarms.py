@@ -42,6 +42,7 @@ class AlarmCode(StrEnum):
     COMMITS_STALLED = "commits_stalled", f"{_HELP}#nodes-and-clocks"
     NODE_STALLED = "node_stalled", f"{_HELP}#nodes-and-clocks"
     NODE_STOPPED = "node_stopped", f"{_HELP}#nodes-and-clocks"
+    NODE_OUTDATED = "node_outdated", "operations/membership#refused-nodes"
     NODE_HELD = "node_held", f"{_HELP}#nodes-and-clocks"
     CLOCK_SKEW = "clock_skew", "operations/recovery#clock-skew"
     LOG_TIME_AHEAD = "log_time_ahead", f"{_HELP}#nodes-and-clocks"
@@ -139,7 +140,7 @@ class Alarm:
 
     @property
     def text_without_numbers(self) -> str:
-        """What identifies the alarm's incident in releases up to 0.1.2, and for plain text."""
+        """What identifies the incident of an alarm that is only plain text."""
         return _QUANTITY.sub("", self.message)[:200]
 
     @property

@@ -12,5 +12,5 @@ BUILT_US = 1_798_761_600_000_000
 LEVEL = 8
 """The highest log format level that this build supports. See `engine/state/levels.py`."""
 
-RELEASED_LEVEL = 2
-"""The log format level of the first release, which every node therefore supports."""
+OLDEST_LEVEL = 7
+"""The lowest log format level that a live node may have. Stored logs may have any level."""

@@ -138,24 +138,19 @@ class Outbox:
                 self._loop.call_soon_threadsafe(self._wake)
 
     def put_held(self, notice: AttemptResult) -> None:
-        """Record that a chaos experiment is delaying an attempt, if all nodes support that.
-
-        Older nodes would mistake the notice for a result.
-        """
-        if self._store.view.rules().labels_injected_faults:
-            self.put([notice])
+        """Record that a chaos experiment is delaying an attempt."""
+        self.put([notice])
 
     def put_lost(self, runs: Iterable[Execution]) -> None:
         """Record that this node will never have results for these runs' attempts."""
         self.put([self._lost(run, f"the dispatcher on {self._node} was lost") for run in runs])
 
     def put_unsent(self, runs: Iterable[Execution]) -> None:
-        """Return attempts that were never sent to the next leader, if all nodes support that."""
-        if self._store.view.rules().leases_node_attempts:
-            error = f"not sent, because {self._node} was no longer the leader"
-            # A request with a lease only polls, tracks or stops work that was sent before.
-            lost = (self._lost(run, error) for run in runs if run.lease is None)
-            self.put([structs.replace(result, reached=False, is_unsent=True) for result in lost])
+        """Return attempts that were never sent to the next leader."""
+        error = f"not sent, because {self._node} was no longer the leader"
+        # A request with a lease only polls, tracks or stops work that was sent before.
+        lost = (self._lost(run, error) for run in runs if run.lease is None)
+        self.put([structs.replace(result, reached=False, is_unsent=True) for result in lost])
 
     def _lost(self, run: Execution, error: str) -> AttemptResult:
         finished_us = max(self._store.now_us(), run.attempt_started_us)

@@ -8,8 +8,6 @@ concurrency policy is `forbid`.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import structlog
 
 from engine.core.containment import report_item_failure
@@ -39,18 +37,13 @@ class Watchdog:
 
     Args:
         node: this node's id, which is the actor of its proposals.
-        level: returns the log format level that all nodes support. An older node stops at a command
-            that it does not know.
     """
 
-    def __init__(
-        self, node: str, store: Store, worker: Worker, outbox: Outbox, level: Callable[[], int]
-    ):
+    def __init__(self, node: str, store: Store, worker: Worker, outbox: Outbox):
         self._node = node
         self._store = store
         self._worker = worker
         self._outbox = outbox
-        self._level = level
         self._suspects: set[AttemptKey] = set()
         self._unchecked: list[ExecutionId] = []
         """The runs that the current pass over all open runs has yet to examine."""
@@ -81,9 +74,6 @@ class Watchdog:
         command = LoseAttempts(
             epoch=epoch, attempts=tuple(LostAttempt(*attempt) for attempt in lost[:BATCH_MAX])
         )
-        if self._level() < command.LEVEL:
-            log.error("orphaned attempts cannot be recovered; upgrade all nodes", count=len(lost))
-            return
         log.error("marking orphaned attempts as lost", count=len(lost), first=lost[0])
         try:
             response, rejected = await propose_batch(self._store, command, actor=self._node)

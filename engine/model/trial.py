@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from msgspec import structs
-
 from engine.core.ids import Instant
 from engine.core.value import Record
 
@@ -75,17 +73,3 @@ class Trial(Record, frozen=True, kw_only=True):
 def node_of(trial: Trial) -> str:
     """Return the node that a chaos experiment run targets: the first word of its first note."""
     return trial.notes[0].text.partition(" ")[0] if trial.notes else ""
-
-
-def for_older_nodes(trial: Trial) -> Trial:
-    """Remove from a chaos experiment run (trial) what older nodes cannot read.
-
-    Older nodes are those below log format level 4. The trial's notes still give the
-    reason for its verdict.
-    """
-    before, during = (
-        structs.replace(counts, skipped=0, unrecorded=0, open=0, excluded=0)
-        for counts in (trial.before, trial.during)
-    )
-    verdict = STOPPED if trial.verdict == UNKNOWN else trial.verdict
-    return structs.replace(trial, verdict=verdict, before=before, during=during)

@@ -25,8 +25,9 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         is_empty: whether its log has no entries.
         is_ready: whether it has all of the cluster's data.
         is_tentative: whether it is a cluster's only voter, but may yet give way to a rival.
-        member_id: the ID of its data directory. Earlier releases send none of the fields from here.
+        member_id: the ID of its data directory.
         is_replacement: see `StoredMembership`, also for `moves`.
+        level: its highest log format level, or 0 if it does not say; see `older_nodes.py`.
     """
 
     address: str
@@ -45,6 +46,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     is_leader: bool = False
     applied_index: int = 0
     term_starts: tuple[TermStart, ...] = ()
+    level: int = 0
 
     @property
     def log_id(self) -> str:

@@ -57,17 +57,13 @@ def automatic_changes(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
         return
     if not current.is_confirmed:
         yield current
-    # An earlier release would drop the IDs from the membership.
-    can_store_ids = any(member.assigned_id for member in current.members) or all(
-        address in hellos and hellos[address].member_id for address in current.addresses
-    )
     ready = [a for a in current.addresses & hellos.keys() if hellos[a].is_ready]
     lacks_third = len(current.voters) == 1 and len(ready) < 3
     for member in current.members:
         hello = hellos.get(member.address)
         if hello is None or hello.log_id != leader.log_id:
             continue
-        if can_store_ids and hello.member_id not in ("", member.id):
+        if hello.member_id not in ("", member.id):
             yield current.with_member(replace(member, assigned_id=hello.member_id))
         if hello.is_ready and not member.is_voter and not (member.awaits_third and lacks_third):
             yield current.with_member(replace(member, is_voter=True, awaits_third=False))

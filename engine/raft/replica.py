@@ -38,7 +38,7 @@ from engine.state.messages.callers import IdentityRecorded
 from engine.state.messages.encryption import ResourceReencrypted
 from engine.state.messages.owners import OwnershipChanged, OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
-from engine.state.snapshot import LEVEL_OF_FORMAT, decode_state, encode_state
+from engine.state.snapshot import decode_state, encode_state
 from engine.state.state import State
 from engine.state.view import View
 
@@ -114,11 +114,6 @@ class Replica:
         self._hole_end = 0
         self.tail = Tail()
 
-    @property
-    def level(self) -> int:
-        """The highest log format level that all cluster members understand."""
-        return self.view.level()
-
     def subscribe(self, sink: Sink, *, contain_errors: bool = False) -> None:
         """Call `sink` with every committed entry from now on, in order, in the Raft thread.
 
@@ -164,14 +159,8 @@ class Replica:
         # While a gap is being filled, the watermark is inside it; a restoring node needs the gap's
         # end.
         through = max(watermark, self._hole_end)
-        level = self.level
-        lines = encode_state(self._state, level)
-        if level < LEVEL_OF_FORMAT:
-            state = msgspec.Raw(next(lines).rstrip())
-            yield _encoder.encode(_Snapshot(1, through, pending, state))
-            return
         yield _encoder.encode_lines([_Snapshot(FORMAT, through, pending)])
-        yield from lines
+        yield from encode_state(self._state)
 
     def state_bytes(self) -> bytes:
         """Return the canonical state, for comparing nodes at the same log index."""

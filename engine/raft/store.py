@@ -116,7 +116,7 @@ class RaftStore:
             actor=str(actor),
             request_id=str(request_id),
             command=command,
-            level=self._replica.level,
+            level=self.view.level(),
             clock=clock,
             sent=sent_under(request_id),
             origin=origin_of(actor, command, self.view),

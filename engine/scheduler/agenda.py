@@ -67,7 +67,6 @@ class Agenda:
     """Tracks what is due on the leader and plans it, following the log through `on_committed`.
 
     Args:
-        level: returns the log format level that all members understand.
         on_planned: called with the jobs that are about to come due; it must not block.
         regions: decides which fire times belong to other regions.
     """
@@ -77,13 +76,11 @@ class Agenda:
         view: View,
         clock: Clock,
         *,
-        level: Callable[[], int],
         on_planned: Callable[[Sequence[JobId]], None],
         regions: RegionRouter,
     ):
         self._view = view
         self._clock = clock
-        self._level = level
         self._on_planned = on_planned
         self._regions = regions
         self._queue = DueQueue(view)
@@ -248,7 +245,6 @@ class Agenda:
             since=self._since,
             jobs=jobs,
             executions=executions,
-            level=self._level(),
             lines=self._lines,
             policies=self._policies or None,
             regions=self._regions,

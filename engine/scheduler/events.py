@@ -1,7 +1,4 @@
-"""Leader task that starts the runs requested by events, separately from the scheduler loop.
-
-Below log format level 5, runs store no events, so their expressions are evaluated here.
-"""
+"""Leader task that starts the runs requested by events, separately from the scheduler loop."""
 
 from __future__ import annotations
 
@@ -11,7 +8,6 @@ from collections.abc import Callable, Iterable
 from heapq import heappop, heappush
 from typing import Final
 
-import orjson
 import structlog
 
 from engine.core import limits
@@ -21,15 +17,9 @@ from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.waiting import wait_for_event
 from engine.model.events.event_batch import EventBatch
-from engine.model.expressions.errors import ExpressionError
-from engine.model.expressions.expression import Work
 from engine.model.jobs.job import Concurrency, Job
-from engine.model.runs.inputs import takes_values
-from engine.model.workflows.workflow import graph_of
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
-from engine.scheduler.preparation import allowed_change
-from engine.scheduler.variables import Variables
 from engine.state.messages import Committed
 from engine.state.messages.events import EventsTaken, ReadyBatch, StartBatches
 from engine.state.messages.executions import ExecutionEnded
@@ -150,13 +140,13 @@ class DueBatches:
 
 
 def prepare_batches(
-    view: View, selected: Iterable[tuple[Job | None, EventBatch]], now: Instant
+    view: View, selected: Iterable[tuple[Job | None, EventBatch]]
 ) -> tuple[ReadyBatch, ...]:
-    """Prepare event batches for starting, by computing the request or inputs of each run."""
+    """Prepare event batches for starting, with an error for each whose run must fail."""
     batches = []
     for job, batch in selected:
         try:
-            prepared = _prepare_batch(view, job, batch, now)
+            prepared = _prepare_batch(view, job, batch)
         except Exception as error:
             prepared = _failed(ReadyBatch(batch.id, len(batch.events)), error)
         batches.append(prepared._replace(version=job.version if job else 0))
@@ -170,30 +160,13 @@ def _failed(batch: ReadyBatch, error: Exception) -> ReadyBatch:
     return batch._replace(change=None, inputs=None, error=reason)
 
 
-def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant) -> ReadyBatch:
+def _prepare_batch(view: View, job: Job | None, batch: EventBatch) -> ReadyBatch:
     count = len(batch.events)
     if reason := view.suspension(batch.trigger):
         return ReadyBatch(batch.id, count, error=f"the trigger is {reason}")
     if job is not None and job.spec.runs_elsewhere:
         return ReadyBatch(batch.id, count, error="the job runs elsewhere, and only reports here")
-    if (
-        job is None
-        or view.rules().has_run_contexts
-        or not (job.spec.is_workflow or takes_values(job.spec))
-    ):
-        return ReadyBatch(batch.id, count)
-    events = [orjson.loads(text) for text in batch.events]
-    event_values = {"event": events[-1], "events": events}
-    if job.spec.is_workflow:
-        declared_inputs = graph_of(job).workflow.inputs
-        inputs = {name: value for name, value in event_values.items() if name in declared_inputs}
-        return ReadyBatch(batch.id, count, inputs=inputs)
-    try:
-        with Work(job.namespace):
-            change = allowed_change(view, job, Variables(event_values, {}), now)
-    except ExpressionError as error:
-        return ReadyBatch(batch.id, count, error=f"the event does not fit the job: {error}")
-    return ReadyBatch(batch.id, count, change)
+    return ReadyBatch(batch.id, count)
 
 
 def _deletes_trigger(committed: Committed) -> bool:
@@ -264,7 +237,7 @@ class EventRuns:
         if not selected:
             return False
         try:
-            batches = await asyncio.to_thread(prepare_batches, self._store.view, selected, now)
+            batches = await asyncio.to_thread(prepare_batches, self._store.view, selected)
             if rejected := await self._propose(batches):
                 await self._propose(tuple(_failed(batch, cause) for batch, cause in rejected))
         except ChronosError as error:

@@ -91,7 +91,6 @@ class LeaseMonitor:
 
     Args:
         node: this node's ID, used as the actor of its proposals.
-        level: returns the log format level that all members understand.
         poll_targets: starts polling the targets of these attempts for their status; it must not
             block.
     """
@@ -102,13 +101,11 @@ class LeaseMonitor:
         store: Store,
         clock: Clock,
         *,
-        level: Callable[[], int],
         poll_targets: Callable[[Sequence[Execution]], None],
     ):
         self._node = node
         self._store = store
         self._clock = clock
-        self._level = level
         self._poll_targets = poll_targets
         self._last_polled: dict[ExecutionId, tuple[Instant, int]] = {}
         """For each run, the due time of its last status poll and the monotonic time it was sent."""
@@ -123,8 +120,6 @@ class LeaseMonitor:
         try:
             while True:
                 await wait_for_next_poll(LEASE_CHECK_INTERVAL_S)
-                if self._level() < EndLeases.LEVEL:
-                    continue
                 try:
                     await self.check_leases()
                 except ChronosError as error:

@@ -58,7 +58,6 @@ class Scheduler:
     Args:
         node: this node's ID, used as the actor of its proposals.
         tick_us: the longest sleep, in microseconds.
-        level: returns the log format level that all members understand.
         on_planned: called with the jobs that are about to come due; it must not block.
         is_sending: returns whether attempts are waiting that this node can send now.
         live_nodes: returns the nodes that can still finish the attempts that they began.
@@ -71,7 +70,6 @@ class Scheduler:
         clock: Clock,
         *,
         tick_us: int,
-        level: Callable[[], int],
         on_planned: Callable[[Sequence[JobId]], None] = lambda _: None,
         is_sending: Callable[[], bool] = lambda: False,
         live_nodes: Callable[[], tuple[str, ...]] = tuple,
@@ -83,9 +81,7 @@ class Scheduler:
         self._live_nodes = live_nodes
         self.regions = RegionRouter(store.view, clock, self._wake_up)
         """Decides which fire times belong to other regions."""
-        self._agenda = Agenda(
-            store.view, clock, level=level, on_planned=on_planned, regions=self.regions
-        )
+        self._agenda = Agenda(store.view, clock, on_planned=on_planned, regions=self.regions)
         self._arrived: deque[Committed] = deque()
         self._wake = asyncio.Event()
         self._wake_workflows = asyncio.Event()
@@ -152,8 +148,7 @@ class Scheduler:
 
     async def _recover(self, epoch: int) -> bool:
         """Recover the attempts of earlier epochs; return False if this leader is fenced."""
-        alive = self._live_nodes() if self._store.view.rules().leases_node_attempts else ()
-        command = RecoverExecutions(epoch=epoch, alive=alive)
+        command = RecoverExecutions(epoch=epoch, alive=self._live_nodes())
         while True:
             try:
                 return accepted(await self._store.propose(command, actor=self._node))

@@ -16,7 +16,6 @@ from engine.core import limits
 from engine.core.clock import HOUR_US
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.core.version import LEVEL
 from engine.federation.turns import RunElsewhere
 from engine.guard.policy.runs import Denial, RunPolicies, describe_hold
 from engine.model.jobs.job import Concurrency, Job, MissedRunPolicy
@@ -26,7 +25,6 @@ from engine.model.runs.reason import Reason
 from engine.model.targets.heartbeat import heartbeat_of, period_of
 from engine.scheduler.backlog import OVERLAP, Backlog, backlog_of, runs_backlog_serially
 from engine.scheduler.regions import RegionRouter
-from engine.state.levels import rules_at
 from engine.state.messages.executions import Fire, Skip, StartExecutions
 from engine.state.run_queue import waits_in_turn
 from engine.state.view import View
@@ -87,7 +85,6 @@ def plan(
     since: Instant,
     jobs: Iterable[JobId],
     executions: Iterable[ExecutionId],
-    level: int = LEVEL,
     lines: Mapping[JobId, Backlog] = MappingProxyType({}),
     policies: RunPolicies | None = None,
     regions: RegionRouter | None = None,
@@ -103,7 +100,6 @@ def plan(
             missed, and follow the job's missed run policy. All others are claimed, however late.
         jobs: the IDs of jobs with a fire time at or before `now`.
         executions: the IDs of runs whose next attempt is due.
-        level: the log format level that all members understand.
         lines: the backlogs from earlier plans of this leadership.
         policies: the run policies, which deny fire times as a pause does; None if there are none.
         regions: decides which fire times another region runs; None without regions.
@@ -180,8 +176,6 @@ def plan(
             in_line += decided[1][:1]
         if backlog or line:
             new_backlogs[job_id] = line if is_next or decided[1] else None
-    if not rules_at(level).queues_missed_fires:
-        fires, in_line = fires + in_line, []
     command = structs.replace(
         view.begin_command([*_due_runs(view, executions, log_now)], epoch, log_now),
         skips=tuple(skips),

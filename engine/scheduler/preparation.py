@@ -16,7 +16,6 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant
 from engine.core.memory_budget import BUDGET, LARGE_BYTES
-from engine.model.credentials.references import change_has_escapes
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import Work, used_variables
 from engine.model.jobs.job import Job
@@ -158,15 +157,10 @@ def check_change(view: View, job: Job, change: Change | None, now: Instant) -> N
     """Check that a run may send a request whose expressions have been evaluated.
 
     Raises:
-        ExpressionError: a policy forbids the request, or an older node could not send it.
+        ExpressionError: a policy forbids the request.
     """
     change, _ = opened_change(change, view.sealer(job.id))
     if change is None:
         return
-    if change_has_escapes(change) and not view.rules().escapes_secret_references:
-        raise ExpressionError(
-            "an expression's value looks like a secret reference, which older nodes cannot send "
-            "as literal text; upgrade all nodes"
-        )
     if reason := view.denial_of_change(job, job_with_change(job, change), now):
         raise ExpressionError(reason)

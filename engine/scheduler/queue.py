@@ -18,7 +18,6 @@ from engine.model.resource import NAMESPACE
 from engine.model.runs.execution import Execution
 from engine.model.runs.reason import Reason
 from engine.scheduler.advance_plans import AHEAD_US
-from engine.state.admission import wait_limit_us
 from engine.state.messages import Committed
 from engine.state.messages.calendars import CalendarSaved
 from engine.state.messages.cluster import ClusterStarted
@@ -136,7 +135,7 @@ class DueQueue:
         if run.hold is Reason.PREPARATION and (version := self._view.job_of(run)):
             self.unprepared.setdefault(version.namespace, {})[run.id] = None
         job = self._view.job(run.job_id) and self._view.job_of(run) if run.wants else None
-        if run.hold or (job and (job.spec.as_cron or wait_limit_us(job, run, self._view.rules()))):
+        if run.hold or (job and (job.spec.as_cron or self._view.wait_limit_us(job, run))):
             heapq.heappush(self._starts, (now - now % SECOND_US + SECOND_US, run.id))
 
     def _advance_queue(self, job: JobId) -> None:

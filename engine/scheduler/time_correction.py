@@ -12,7 +12,7 @@ persisted.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, Protocol
 
 import structlog
@@ -71,17 +71,13 @@ class LogTimeCorrector:
     Args:
         node: this node's ID, used as the actor of its proposals.
         clock: the cluster time.
-        level: returns the log format level that all nodes understand.
     """
 
-    def __init__(
-        self, node: str, store: Store, clock: Clock, past: TimeHistory, level: Callable[[], int]
-    ):
+    def __init__(self, node: str, store: Store, clock: Clock, past: TimeHistory):
         self._node = node
         self._store = store
         self._clock = clock
         self._past = past
-        self._level = level
         self._behind_since: int | None = None
         self._is_gap = False
         self._unanswered_since = 0
@@ -101,7 +97,7 @@ class LogTimeCorrector:
         view = self._store.view
         if view.jobs_to_reschedule(0)[0]:
             await self._reschedule_jobs(epoch)
-        elif await self._is_wrong() and self._level() >= SetTimeBack.LEVEL:
+        elif await self._is_wrong():
             now = self._clock.now_us()
             ahead_s = (view.now_us - now) / 1e6
             log.error("log time is wrong; setting it back", seconds=ahead_s)

@@ -48,7 +48,7 @@ from engine.scheduler.named_outputs import run_outputs
 from engine.scheduler.preparation import allowed_change
 from engine.scheduler.run_values import entry_variables, masked_input, workflow_variables
 from engine.scheduler.turns import Turns
-from engine.scheduler.variables import Variables, combined
+from engine.scheduler.variables import Variables
 from engine.state.broadcast import matching_workers
 from engine.state.flow_progress import Progress
 from engine.state.flows import Items
@@ -348,10 +348,7 @@ class _RunPlan:
             return allowed_change(self._view, job, variables, self._now), {}
         written = OtherJob.model_validate(node.config).inputs
         inputs = {name: variables.resolve(value) for name, value in written.items()}
-        if job.spec.is_workflow or self._view.rules().has_run_contexts:
-            return None, self._stored_inputs(self._view.requested_version(job), inputs)
-        values = variables.with_value("inputs", combined(inputs))
-        return allowed_change(self._view, job, values, self._now) if inputs else None, {}
+        return None, self._stored_inputs(self._view.requested_version(job), inputs)
 
     def _stored_inputs(self, job: Job, inputs: Mapping[str, Masked]) -> dict[str, Any]:
         if job.spec.inputs:

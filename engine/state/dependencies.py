@@ -26,7 +26,7 @@ from engine.model.jobs.requirements import (
 from engine.model.runs.context import RunContext
 from engine.model.runs.execution import Execution, Status
 from engine.model.runs.work import WorkRecord, unscheduled_work
-from engine.state.released.conversion import released_timeline
+from engine.state.migrations.conversion import released_timeline
 from engine.state.repeats import open_run
 from engine.state.state import State
 

@@ -17,9 +17,7 @@ import msgspec
 from engine.core.errors import Incompatible
 from engine.core.ids import Instant, RequestId
 from engine.core.version import LEVEL
-from engine.state.levels import rules_at
 from engine.state.messages import COMMANDS, NO_ORIGIN, Command, Origin
-from engine.state.released.skips import with_untyped_skips
 
 LEGACY_ENTRY_VERSION = 1
 """The version of every log entry that follows the rules from before `RULES_LEVEL`."""
@@ -38,7 +36,7 @@ class Entry:
         clock: the index of the latest entry that corrected the log's time, as far as the proposer
             knew, or 0 if there is none.
         sent: a digest of the request that the caller sent with its own idempotency key, so that the
-            key cannot be reused for a different request. Like `origin`, it is only written and read
+            key cannot be reused for a different request. Like `origin`, it is only read
             from `RULES_LEVEL` on.
         replaced_level: the proposer's `State.replaced_level`. A snapshot from a node of an earlier
             release lacks that field, so the nodes could disagree if each used its own.
@@ -87,22 +85,19 @@ _bodies = {name: msgspec.json.Decoder(kind) for name, kind in COMMANDS.items()}
 
 def encode(entry: Entry) -> bytes:
     """Serialize an entry for the Raft log."""
-    rules = rules_at(entry.level)
-    command = entry.command if rules.records_work else with_untyped_skips(entry.command)
-    body = msgspec.Raw(_encoder.encode(command))
-    version = entry.level if entry.level >= RULES_LEVEL else LEGACY_ENTRY_VERSION
+    body = msgspec.Raw(_encoder.encode(entry.command))
     return _encoder.encode(
         _Envelope(
             kind=entry.kind,
-            v=version,
+            v=entry.level,
             at=entry.at,
             actor=entry.actor,
             rid=entry.request_id,
             body=body,
             clock=entry.clock,
-            sent=entry.sent if version >= RULES_LEVEL else "",
-            origin=entry.origin if version >= RULES_LEVEL else NO_ORIGIN,
-            replaced_level=entry.replaced_level if rules.keeps_behavior_of_stored_jobs else 0,
+            sent=entry.sent,
+            origin=entry.origin,
+            replaced_level=entry.replaced_level,
         )
     )
 

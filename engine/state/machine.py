@@ -16,8 +16,8 @@ from engine.state.deleted_jobs import KEPT_US, forget_old_jobs
 from engine.state.entry import Entry
 from engine.state.levels import rules_at
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
-from engine.state.released.conversion import convert_records
-from engine.state.released.stored_jobs import convert_stored_jobs, mark_stored_jobs
+from engine.state.migrations.conversion import convert_records
+from engine.state.migrations.stored_jobs import convert_stored_jobs, mark_stored_jobs
 from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.pauses import pause_failed_jobs
 from engine.state.rules.registry import DECIDES, EVOLVES, Context

@@ -13,7 +13,7 @@ from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord, open_work, range_key
 from engine.state import health
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
-from engine.state.released import fates, losses
+from engine.state.migrations import fates, losses
 from engine.state.repeats import record_repeated_parts, remember
 from engine.state.state import State
 from engine.state.timelines import extend_timeline, has_timeline, note_end, note_wrong_work

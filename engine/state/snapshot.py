@@ -4,8 +4,7 @@ Format 2 has one line with everything except the jobs, followed by lines of jobs
 next fire time and its last run. Format 3 is format 2 with resources, which a node that only knows
 format 2 would silently lose.
 
-In format 1, one line holds everything and each job id appears four times. It can always be read,
-but is only written while the cluster has a node that knows no other format.
+In format 1, one line holds everything and each job id appears four times. It is only read.
 
 Equal states produce equal lines: jobs are in log order, and derived data is not written.
 """
@@ -13,7 +12,7 @@ Equal states produce equal lines: jobs are in log order, and derived data is not
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import replace
 from itertools import islice
 from typing import Final
 
@@ -25,15 +24,13 @@ from engine.model.jobs.health import LastRun
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import Job
 from engine.state.held_values import recount_values
+from engine.state.migrations.conversion import add_typed_reasons
 from engine.state.pause_index import index_pauses
 from engine.state.referrers import index_steps
-from engine.state.released.conversion import add_typed_reasons
-from engine.state.state import State, full_name
+from engine.state.state import State
 
 FORMAT: Final = 2
 WITH_RESOURCES: Final = 3
-LEVEL_OF_FORMAT: Final = 2
-"""The log format level from which nodes can read snapshot format 2."""
 JOBS_PER_LINE: Final = 1_000
 
 
@@ -45,32 +42,17 @@ class _JobRow(msgspec.Struct, array_like=True, gc=False):
     last: LastRun | None
 
 
-@dataclass(slots=True)
-class _Format1State(State):
-    """The state in snapshot format 1, whose readers expect an explicit index of job names."""
-
-    names: dict[str, JobId] = field(default_factory=dict)
-
-
 _encoder = msgspec.json.Encoder()
 _heads = msgspec.json.Decoder(State)
 _rows = msgspec.json.Decoder(list[_JobRow])
 
 
-def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
-    """Yield the canonical snapshot lines of a state, for nodes at log format level `level`."""
+def encode_state(state: State) -> Iterator[bytes]:
+    """Yield the canonical snapshot lines of a state."""
     batches = replace(state.batches, runs_by_trigger={}, size_by_trigger={})
     state = replace(
         state, by_name={}, run_by={}, pauses_by_job={}, batches=batches, held={}, held_by_run={}
     )
-    if level < LEVEL_OF_FORMAT:
-        parts = {
-            state_field.name: getattr(state, state_field.name) for state_field in fields(state)
-        }
-        names = {full_name(job.namespace, job.name): key for key, job in state.jobs.items()}
-        parts["format"] = 1
-        yield _encoder.encode(_Format1State(**parts, names=names)) + b"\n"
-        return
     form = WITH_RESOURCES if state.resources else FORMAT
     head = replace(state, format=form, jobs={}, next_us={}, last_runs={})
     yield _encoder.encode_lines([head])  # appending the newline would copy all values of open runs

@@ -15,7 +15,7 @@ from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome, outcome_of
 from engine.model.runs.work import WorkRecord, latest_index, open_work, unscheduled_work
 from engine.state.dependencies import as_dependency
-from engine.state.released import fates
+from engine.state.migrations import fates
 from engine.state.state import State
 from engine.state.waiting_runs import recheck_dependents
 from engine.state.work_ledger import bounded

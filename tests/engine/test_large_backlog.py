@@ -14,7 +14,6 @@ from app.features.executions.queries import page_of_runs
 from app.features.notifications.conditions import ongoing_alerts
 from app.node import health
 from engine.core.clock import SECOND_US, SystemClock
-from engine.core.version import LEVEL
 from engine.dispatch import watchdog
 from engine.dispatch.guards import waiting_runs
 from engine.dispatch.guards.coordinator import TargetCoordinator
@@ -89,7 +88,7 @@ def coordinate(backlog: Backlog, monkeypatch: pytest.MonkeyPatch) -> Callable[[i
     """Return a function that runs one round, in which the target has this many free slots."""
     monkeypatch.setattr(waiting_runs, "SAMPLE_MAX", BOUND)
     guards: Any = SimpleNamespace(deferred={}, apply_state=lambda *_: None)
-    coordinator = TargetCoordinator("n1", backlog.store, guards, epoch=int, level=lambda: LEVEL)
+    coordinator = TargetCoordinator("n1", backlog.store, guards, epoch=int)
 
     def run_round(free_slots: int) -> None:
         guards.statuses = {TARGET: TargetStatus(State.CLOSED, "", free_slots, 0, (), 0)}
@@ -136,7 +135,7 @@ def test_the_watchdog_finds_an_orphan_in_bounded_checks(
     monkeypatch.setattr(watchdog, "RUNS_PER_CHECK", BOUND)
     orphan, checks = backlog.ids[0], RUNS // BOUND + 1
     holder: Any = SimpleNamespace(holds=lambda attempt: attempt[0] != orphan, attempts=set)
-    task = watchdog.Watchdog("n1", backlog.store, holder, holder, lambda: LEVEL)
+    task = watchdog.Watchdog("n1", backlog.store, holder, holder)
     for check in range(checks):
         holder.iterations = check + 1
         asyncio.run(task.check_attempts(backlog.view.epoch))
@@ -149,9 +148,7 @@ def test_a_new_lease_is_seen_without_scanning_the_backlog(
 ) -> None:
     monkeypatch.setattr(leases, "RUNS_PER_CHECK", BOUND)
     polled: list[Any] = []
-    monitor = leases.LeaseMonitor(
-        "n1", backlog.store, SystemClock(), level=lambda: LEVEL, poll_targets=polled.extend
-    )
+    monitor = leases.LeaseMonitor("n1", backlog.store, SystemClock(), poll_targets=polled.extend)
     asyncio.run(monitor.check_leases())
     backlog.reads, now = 0, backlog.store.now_us()
     result = AttemptResult(

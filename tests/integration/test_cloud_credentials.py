@@ -32,7 +32,6 @@ from engine.dispatch.sources.s3 import open_s3
 from engine.dispatch.worker import Worker
 from engine.model.kinds.storage_location import Placed
 from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
-from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
@@ -662,16 +661,3 @@ async def test_fields_that_would_be_ignored_are_rejected(
 ) -> None:
     body = {"name": "c", "url": "https://a.test", **fields}
     assert reason in (await client.post("/api/v1/connections", json=body)).text
-
-
-async def test_only_the_new_fields_need_log_level_4(node: Node) -> None:
-    await node.connect(**AWS_KEY, name="old", node_identity=False, role="", session_token="")
-    await node.connect(**AWS_KEY, name="temporary", session_token="a")
-    await node.connect(**AWS_NODE, name="node")
-    await node.create("vaults", name="v", provider="google", project="p", auth="node")
-    view, levels = node.opener._view, {}
-    for stored in (*view.resources("connection"), *view.resources("vault")):
-        fields = {name: getattr(stored, name) for name in ("kind", "namespace", "name", "body")}
-        draft = Draft(**fields, sealed=dict(stored.sealed))
-        levels[stored.name] = ApplyResources(save=(draft,)).required_level()[0]
-    assert levels == {"old": 3, "temporary": 4, "node": 4, "v": 4}

@@ -42,7 +42,7 @@ from engine.core.clock import Clock, SystemClock
 from engine.core.errors import NotReady
 from engine.core.ids import Instant, sent_under
 from engine.core.supervisor import Supervisor
-from engine.core.version import LEVEL, VERSION
+from engine.core.version import VERSION
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
@@ -151,7 +151,7 @@ class ApiNode:
         self.transferred: list[str | None] = []
         self.is_held = False
         self.keyring = Keyring(data_dir / KEYS)
-        self.attempts = AccessAuditor("chronos-1", self.store, self.clock, lambda: LEVEL)
+        self.attempts = AccessAuditor("chronos-1", self.store, self.clock)
         self.keyring.active_key = self.store.view.active_key
         self.keyring.on_open = self.attempts.use
         self.hooks = hooks = NodeHooks()
@@ -199,7 +199,6 @@ class ApiNode:
             gate=self.gate,
             egress=opener.egress,
             epoch=lambda: view.epoch,
-            level=view.level,
             peers=Peers(view.members, cluster.raft.address),
             is_standby=lambda: self.is_held,
             peer_tokens=(),

@@ -75,7 +75,7 @@ class Cluster:
         view = View(self.log.state, threading.Lock())
         due = DueBatches(view)
         due.rebuild()
-        batches = prepare_batches(view, due.pop_startable(self.log.now), self.log.now)
+        batches = prepare_batches(view, due.pop_startable(self.log.now))
         self.log.ok(StartBatches(epoch=self.log.state.epoch, batches=batches))
 
     def restart(self) -> None:

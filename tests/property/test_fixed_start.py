@@ -11,7 +11,6 @@ import pytest
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
 from engine.model.targets.heartbeat import period_of
-from engine.state.features import level_needed_by
 from engine.timing.clock_changes import next_change
 from engine.timing.cron import DstPolicy
 from engine.timing.explain import explain
@@ -77,7 +76,6 @@ def test_other_features_read_the_interval():
     assert "; also every 2 weeks" in explain(Timing(f"@monthly; {FRIDAYS}"))
     assert shortest_interval(schedule_of(timing)) // DAY_US in (13, 14)
     assert shifted(timing, 5) is None
-    assert level_needed_by(spec(schedule=f"@monthly; {FRIDAYS}"))[0] == 5
     heartbeat = spec(schedule=FRIDAYS, webhook=None, dispatch={"type": "heartbeat"})
     assert period_of(heartbeat, schedule_of(timing)) is None
     skipped = schedule_of(Timing("@every 1w from 2027-03-21 02:30", "Europe/Berlin"))

@@ -22,7 +22,6 @@ from app.node.remote_clusters import ClusterRequestError
 from app.writes.gate import Gate
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
-from engine.core.version import LEVEL
 from engine.model.kinds import KINDS
 from engine.model.runs.execution import Trigger
 from engine.raft.replica import Replica
@@ -114,9 +113,7 @@ class Region:
             find_imported=lambda _label, _ids, latest, _wait: (latest, set()),
             keyring=PlainKeyring(Path("none")),
         )
-        self.scheduler = Scheduler(
-            name, self.store, self.clock, tick_us=SECOND_US, level=lambda: LEVEL
-        )
+        self.scheduler = Scheduler(name, self.store, self.clock, tick_us=SECOND_US)
         epoch = {"epoch": lambda: self.view.epoch, "clock": self.clock}
         self.regions = Regions(
             name,

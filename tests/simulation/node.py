@@ -198,22 +198,20 @@ class SimNode:
             leading_epoch=lambda: self.leadership.epoch,
             stop_sessions=dispatch_feed.poll_accepted,
         )
-        self.watchdog = Watchdog(self.id, self.store, self.worker, self.outbox, view.level)
+        self.watchdog = Watchdog(self.id, self.store, self.worker, self.outbox)
         self.scheduler = Scheduler(
             self.id,
             self.store,
             clock,
             tick_us=TICK_US,
-            level=view.level,
             on_planned=dispatch_feed.expect,
             live_nodes=lambda: tuple(node.id for node in self.group.in_touch()),
         )
-        keeper = LogTimeCorrector(self.id, self.store, clock, SimPast(self), view.level)
+        keeper = LogTimeCorrector(self.id, self.store, clock, SimPast(self))
         leases = LeaseMonitor(
             self.id,
             self.store,
             clock,
-            level=view.level,
             poll_targets=dispatch_feed.poll_accepted,
         )
         beside = {"leases": leases.run} | self._leader_tasks()

@@ -59,7 +59,7 @@ class OwnerMonitor:
             await wait_for_next_poll(POLL_S)
             edition = self._view.resource_changes, self._view.job_changes
             began_us = self._clock.monotonic_us()
-            if (edition == reviewed and began_us < due_us) or not self._view.rules().records_owners:
+            if edition == reviewed and began_us < due_us:
                 continue
             try:
                 await self.review(adopts=reviewed is None)

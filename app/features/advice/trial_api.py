@@ -82,7 +82,7 @@ async def start_trial(
             steps=(50,),
             good_runs=runs,
             trial=trial,
-            claim=claim if services.gate.level.rules.has_trial_claims else None,
+            claim=claim,
         ),
         is_move=True,
     )

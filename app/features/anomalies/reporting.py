@@ -7,7 +7,7 @@ from dataclasses import replace
 from zoneinfo import ZoneInfo
 
 from analytics.anomaly_groups import by_job, with_groups
-from analytics.feedback import STALE_DETECTORS, apply_feedback, is_same_episode
+from analytics.feedback import apply_feedback, is_same_episode
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Sensitivity
 from engine.model.workflows.workflow import is_step, workflow_id
@@ -37,9 +37,7 @@ def resolve_orphaned(view: View) -> list[Finding]:
 def assign_groups(
     reports: Sequence[Finding], view: View, job_counts: Mapping[str, int]
 ) -> list[Finding]:
-    """Return the anomalies to record with their groups, if all nodes can store those."""
-    if not view.rules().groups_anomalies:
-        return [replace(report, group="") for report in reports]
+    """Return the anomalies to record with their groups."""
     return with_groups(
         reports,
         view.findings(),
@@ -55,10 +53,8 @@ def select_reported(detected: Sequence[Finding], view: View) -> list[Finding]:
     for finding in detected:
         job, of_job = view.job(finding.job_id), stored[finding.job_id]
         reported = apply_feedback(finding, of_job, ZoneInfo(job.spec.timezone if job else "UTC"))
-        if reported is None or (finding.metric and not view.rules().records_attempt_reports):
+        if reported is None:
             continue
-        if finding.detector in STALE_DETECTORS and not view.rules().watches_stale_metrics:
-            continue  # a node of an earlier release could not describe it
         if job is not None and is_step(job.id):
             # The state machine knows only the workflow, so it needs the name of the step's job.
             reported = replace(reported, job_name=job.name, namespace=job.namespace)

@@ -147,8 +147,6 @@ async def _erase(
         command = commands.ErasePerson(
             name=name, previous=previous, scope=scope, **remaining._asdict()
         )
-        if not services.gate.proposer.is_supported(command):
-            command = commands.ErasePerson(name=name)
         pseudonym = await services.gate.proposer.propose(command, actor, part)
         person = person or pseudonym
     raise Refusal("CONFLICT", "some audit records still contain the name; repeat the erasure")

@@ -45,15 +45,12 @@ class OutputErasure:
         self._found: list[tuple[Sequence[str], SearchResult]] = []
         self.scope: ErasureScope | None = None
 
-    async def plan(self, keys: Sequence[str]) -> ErasedOutput | None:
+    async def plan(self, keys: Sequence[str]) -> ErasedOutput:
         """Find the runs to change, given the person's deleted API keys."""
         request, node = self._request, self._services.context
         is_chosen = any(
             (request.runs, request.jobs, request.namespaces, request.since, request.until)
         )
-        if not (self._redactor.is_supported or is_chosen or request.dry_run):
-            return None
-        self._redactor.check_support()
         selection = await self._redactor.selection(request) if is_chosen else _ALL_RUNS
         scope = await run_in_threadpool(self._default_scope, keys)
         groups = [names for names in ([request.person], scope.keys) if names]

@@ -52,18 +52,8 @@ class Redactor:
         return [hold.body for hold in self._node.view.resources(HOLD)]
 
     @property
-    def is_supported(self) -> bool:
-        command = RedactRuns(redaction=Redaction(runs={}, since_us=0, sealed=""))
-        return self._proposer.is_supported(command)
-
-    @property
     def may_read_output(self) -> bool:
         return access_of(self._actor).permits(Need("execution:read"), self._actor)
-
-    def check_support(self) -> None:
-        if not self.is_supported:
-            message = "previewing or choosing the runs to change needs all nodes to be upgraded"
-            raise Refusal("CONFLICT", message)
 
     async def selection(self, chosen: ChosenRuns) -> Selection:
         """Validate a choice of runs, and that the caller may search them."""
@@ -124,7 +114,6 @@ async def redact_secret(services: Services, actor: str, request: RedactText) -> 
     """Replace a text in the chosen runs that have ended and are not held, or preview that."""
     await services.gate.proposer.barrier()
     redactor = Redactor(services, actor)
-    redactor.check_support()
     selection, replacer = await redactor.selection(request), replacer_of(request.text, "")
     found = await run_in_threadpool(search, services.context, selection, replacer, is_limited=True)
     if not request.dry_run:

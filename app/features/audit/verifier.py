@@ -57,7 +57,6 @@ class AuditVerifier:
         tree: the Merkle tree over the records of `history`.
         keyring: holds the cluster's signing key.
         epoch: returns the epoch of this node's leadership, or 0 on a follower.
-        level: returns the log format level that all nodes understand.
         node_count: returns the number of voters in the cluster.
     """
 
@@ -71,7 +70,6 @@ class AuditVerifier:
         tree: AuditTree,
         keyring: Keyring,
         epoch: Callable[[], int],
-        level: Callable[[], int],
         node_count: Callable[[], int] = lambda: 1,
     ):
         self.before_check: Callable[[], None] = lambda: None
@@ -82,14 +80,13 @@ class AuditVerifier:
         self._tree = tree
         self._keyring = keyring
         self._epoch = epoch
-        self._level = level
         self._node_count = node_count
         self._lock = threading.Lock()
         self._scan: AuditScan | None = None
         self._scanned: AuditScan | None = None
         self._imports = 0
         # An alarm is saved in this file until the cluster has recorded it. That can take long
-        # without a majority, or while some nodes run the previous release.
+        # without a majority.
         self._file = history.data_dir / AUDIT_ALARM
         self._unreported = self._file.read_text(errors="replace") if self._file.exists() else ""
 
@@ -176,7 +173,7 @@ class AuditVerifier:
         """Return a value that changes with the records, the nodes' reports or the leader."""
         view, progress = self._store.view, self._history.progress
         records = progress.last_indexes[AUDIT.name], progress.revision, self._history.writer.imports
-        return records, view.audit_head, dict(view.audit_checks()), self._epoch(), self._level()
+        return records, view.audit_head, dict(view.audit_checks()), self._epoch()
 
     async def verify(self) -> bool:
         """Verify the audit log, report the result and, on the leader, sign new records.
@@ -192,10 +189,9 @@ class AuditVerifier:
         if inspected is None:
             return False
         check, grown = inspected
-        if self._level() >= ReportAuditCheck.LEVEL:
-            await self._report(check, grown)
+        await self._report(check, grown)
         may_sign = CONTRADICTION not in check.findings and not self._has_new_findings(check)
-        if may_sign and self._epoch() and self._level() >= SignAudit.LEVEL and self._is_due(grown):
+        if may_sign and self._epoch() and self._is_due(grown):
             await self._sign(grown)
         return True
 
@@ -314,13 +310,7 @@ class AuditVerifier:
         return _has_unsigned_records(grown.size, head) and not 0 <= age_us < SIGN_INTERVAL_US
 
     def _confirmed_count(self, grown: AuditTreeSnapshot) -> int:
-        """Return how many of this node's audit records a majority of nodes have confirmed.
-
-        Nodes on older releases cannot confirm records, so all records count until they are
-        upgraded.
-        """
-        if self._level() < ReportAuditCheck.LEVEL:
-            return grown.size
+        """Return how many of this node's audit records a majority of nodes have confirmed."""
         reports = self._store.view.audit_checks()
         sizes = [grown.size] + [
             report.size

@@ -40,7 +40,6 @@ def audit_verifier(node: NodeContext) -> AuditVerifier:
         tree=node.get(audit_tree),
         keyring=node.keyring,
         epoch=node.epoch,
-        level=node.level,
         node_count=node.view.voter_count,
     )
 

@@ -14,7 +14,6 @@ class BackfillWrites:
     def __init__(self, gate: Gate):
         self._proposer = gate.proposer
         self._view = gate.view
-        self._level = gate.level
         self._policies = gate.policies
 
     async def start(
@@ -26,9 +25,7 @@ class BackfillWrites:
             Refused: the job was deleted or edited, too many backfills are running, or a policy
                 currently denies runs of the job.
         """
-        command = StartBackfill(
-            backfill=backfill, generation=self._level.generation_if_supported(generation)
-        )
+        command = StartBackfill(backfill=backfill, generation=generation)
         if self._proposer.earlier_result(request_id) is None:
             self._proposer.check(command, actor)
             self._policies.check_run(known_job(self._view, backfill.job_id))

@@ -31,7 +31,6 @@ from engine.core.errors import ChronosError
 from engine.model.kinds import ValidatedResource
 from engine.model.kinds.storage_location import Placed
 from engine.model.resource import CONNECTION
-from engine.state.levels import rules_at
 
 router = internal_router()
 
@@ -76,7 +75,6 @@ async def warn_about_location(
     checks = {node.id: _check_here(node, location)} | {
         peer.node: _check_on_peer(node, peer.node, url, location)
         for peer, url in node.peers.members()
-        if rules_at(peer.level).checks_backup_locations
     }
     results = dict(zip(checks, await asyncio.gather(*checks.values()), strict=True))
     for problem in _problems(results):

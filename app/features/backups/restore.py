@@ -106,7 +106,7 @@ def restore(
             later.read(chains[chains.index(chain) :], data_dir)
             later.describe(are_repeated=repeats_runs)
             if not repeats_runs:
-                reached = _apply(replica, reached, later.commands(), replica.level)
+                reached = _apply(replica, reached, later.commands(), replica.view.level())
         if is_new_region:
             reached = _detach_from_regions(replica, reached)
             # The original keeps running.
@@ -122,7 +122,7 @@ def restore(
         _put_code(storage, chain, data_dir)
         _warn_about_missing_code(replica.view, chain)
         folders = restore_folders(storage, replica.view, reached.at_us, data_dir, report)
-        reached = _apply(replica, reached, [*folders], replica.level)
+        reached = _apply(replica, reached, [*folders], replica.view.level())
         kept_dir = data_dir.parent if data_dir.name == STAGING else None
         restore_results(storage, replica.view, history, kept_dir, report)
         write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())

@@ -67,7 +67,6 @@ from engine.model.resource import BACKUP, PLUGIN, Resource
 from engine.raft.membership import Membership
 from engine.raft.store import Store, accepted
 from engine.raft.tail import Tail
-from engine.state.levels import rules_at
 from engine.state.messages.backups import NoteBackup
 
 log = structlog.get_logger(__name__)
@@ -292,10 +291,7 @@ class BackupWriter:
         )
         if not (isinstance(error, InvalidDocument) and error.problems[0].field == LOCATION):
             return progress
-        is_recorded = rules_at(view.level()).checks_backup_locations
-        return structs.replace(
-            progress, fault=error.problems[0].reason, is_location_wrong=is_recorded or UNSET
-        )
+        return structs.replace(progress, fault=error.problems[0].reason, is_location_wrong=True)
 
     async def _record(self, backup: Resource, archived: BackupProgress) -> bool:
         """Record a backup's progress in the Raft log, and return whether that succeeded."""
@@ -345,8 +341,7 @@ class BackupWriter:
             if is_test_due or not advanced:
                 await self._test_restore(backup, location, written.chain)
                 written = await self._prune(uploader, spec, written)
-        is_recorded = rules_at(self._store.view.level()).records_backup_locations
-        used = with_earlier_writers(found, archived) if is_recorded else UNSET
+        used = with_earlier_writers(found, archived)
         return structs.replace(
             written, location=used, fault=results.problem, is_location_wrong=UNSET
         )

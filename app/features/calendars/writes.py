@@ -20,7 +20,6 @@ class CalendarWrites:
         self._proposer = gate.proposer
         self._view = gate.view
         self._fires = gate.fires
-        self._level = gate.level
         self._now_us = gate.store.now_us
 
     async def save(
@@ -67,7 +66,7 @@ class CalendarWrites:
             if_version=if_version,
             moved=tuple(moved),
             superseded=tuple(filter(None, superseded)),
-            is_exact=self._level.rules.edits_decide_due_fires,
+            is_exact=True,
             handovers=tuple((job.id, handover) for job, handover in handovers),
         )
 

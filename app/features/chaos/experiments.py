@@ -41,7 +41,6 @@ from engine.model.trial import (
     Measured,
     Note,
     Trial,
-    for_older_nodes,
     node_of,
 )
 from engine.raft.store import Store, accepted
@@ -174,8 +173,6 @@ class ExperimentRunner:
         self._renewed_us = self._clock.monotonic_us()
 
     async def _save(self, experiment: Resource, trial: Trial) -> bool:
-        if not self._store.view.rules().has_unknown_experiment_results:
-            trial = for_older_nodes(trial)
         command = NoteTrial(
             epoch=self._epoch(), experiment=experiment_name(experiment), trial=trial
         )

@@ -51,7 +51,7 @@ class MemberChanges:
         self, name: str, address: str, *, replace: bool = False, awaits_third: bool = False
     ) -> Membership:
         """Add a learner. With `replace`, first remove dead members with its name or address."""
-        member_id = new_identifier() if self._node.view.rules().assigns_member_ids else ""
+        member_id = new_identifier()
         return await self._complete(
             MemberChange(name, address, replace, member_id=member_id, awaits_third=awaits_third)
         )
@@ -70,15 +70,14 @@ class MemberChanges:
         if self._raft.membership.voters == {node}:  # a learner must take over
             for learner in self._raft.membership.members:
                 await self.promote(learner)
-        if self._node.view.rules().leases_node_attempts:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(DRAIN_S):
-                    return await self._complete(MemberChange(node, actor=actor, drains=True))
-            member = self._raft.membership.find(node)
-            if must_drain and member and (runs := running_on(self._node.view, member.name)):
-                reason = f"{member.name} is still finishing {counted(len(runs), 'run')}"
-                hint = "repeat the request, or cancel those runs"
-                raise Refused("CONFLICT", reason, (Problem("drain", reason, hint),))
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(DRAIN_S):
+                return await self._complete(MemberChange(node, actor=actor, drains=True))
+        member = self._raft.membership.find(node)
+        if must_drain and member and (runs := running_on(self._node.view, member.name)):
+            reason = f"{member.name} is still finishing {counted(len(runs), 'run')}"
+            hint = "repeat the request, or cancel those runs"
+            raise Refused("CONFLICT", reason, (Problem("drain", reason, hint),))
         return await self._complete(MemberChange(node, actor=actor))
 
     async def _complete(self, change: MemberChange) -> Membership:

@@ -14,7 +14,7 @@ from app.api.envelope import ApiModel, ResponseModel, errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter
 from app.auth.audit_events import AccessEvent
-from app.config.inheritance import SHARED_ON_REQUEST, cluster_wide_keys
+from app.config.inheritance import cluster_wide_keys
 from app.features.cluster_settings.preflight import PATH, Change, check_on_all_nodes
 from app.features.cluster_settings.record import (
     changed_record,
@@ -86,8 +86,6 @@ async def change_cluster_settings(request: Request, key: Key) -> Reply[ClusterSe
     for name, value in changes.items():
         _check_setting(name, value)
     await node.gate.proposer.barrier()
-    if changes.keys() & SHARED_ON_REQUEST and not node.view.rules().shares_machine_settings:
-        raise Refused("CONFLICT", "some nodes would ignore this setting; upgrade all nodes first")
     if node.gate.proposer.earlier_result(key) is None:
         record = await changed_record(node, changes)
         await check_on_all_nodes(node, Change(record))

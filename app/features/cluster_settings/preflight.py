@@ -37,8 +37,6 @@ class Change(msgspec.Struct, frozen=True):
 
 async def check_on_all_nodes(node: NodeContext, change: Change) -> list[str]:
     """Raise `Refused` if a node objects to a change. Return the members that did not respond."""
-    if not node.view.rules().shares_settings:
-        raise Refused("CONFLICT", "some nodes run an earlier release; upgrade all nodes first")
     objections, document = {node.id: await _objection(node, change)}, msgspec.to_builtins(change)
     for peer, url in node.peers.members():
         with suppress(httpx.HTTPError, Refused, ValueError):

@@ -20,7 +20,6 @@ from app.node.context import NodeContext
 from app.node.leader_calls import call_node
 from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument
-from engine.state.levels import rules_at
 
 log = structlog.get_logger(__name__)
 router = internal_router()
@@ -43,19 +42,8 @@ class NodeState(msgspec.Struct, frozen=True):
 
 
 async def node_states(node: NodeContext) -> dict[str, NodeState]:
-    """Return the state of every member, by node ID.
-
-    Raises:
-        Refused: a member runs a release that cannot restart on request.
-    """
+    """Return the state of every member, by node ID."""
     peers = node.peers.members()
-    for peer, _ in peers:
-        if not rules_at(peer.level).restarts_on_request:
-            raise Refused(
-                "CONFLICT",
-                f"{peer.node} runs {peer.version}, which cannot restart on request; upgrade it, "
-                "or restart the nodes by hand, one at a time",
-            )
     states = dict.fromkeys(node.view.roster.names.values(), NodeState(problem="has not joined"))
     states[node.id] = _own_state(node)
     responses = await asyncio.gather(*(_peer_state(node, url) for _, url in peers))

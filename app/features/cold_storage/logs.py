@@ -57,8 +57,8 @@ class ColdLogs:
                 for redaction, replacer in redactions:  # this node may not have applied it yet
                     if file.id.execution_id in redaction.runs:
                         redact_file(path, replacer)
-                current, former = cold_names(file.id)
-                storage.put(path, current if node.view.rules().splits_cold_logs else former)
+                current, _ = cold_names(file.id)
+                storage.put(path, current)
             yield file.id
 
     def _delete_expired(self, storage: Storage) -> None:

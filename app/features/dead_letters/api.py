@@ -135,7 +135,6 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
             note=options.note,
             by=actor,
         ),
-        has_contexts=services.gate.level.rules.has_run_contexts,
     )
     if dry_run:
         return answer(_describe_redrive(redrive))

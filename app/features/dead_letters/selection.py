@@ -19,7 +19,6 @@ from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.work import LostRun, last_done, lost_runs
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
-from engine.model.runs.context import RunContext
 from engine.model.runs.inputs import takes_values
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.redrive import Redrive
@@ -104,12 +103,8 @@ def _being_resent(view: View) -> set[str]:
     return busy
 
 
-def plan_redrive(
-    history: Readable, letters: list[DeadLetterEntry], blank: Redrive, *, has_contexts: bool
-) -> Redrive:
+def plan_redrive(history: Readable, letters: list[DeadLetterEntry], blank: Redrive) -> Redrive:
     """Fill a redrive with dead letters, oldest first. Its note says how many were left out.
-
-    `has_contexts` is whether all nodes can give a repeat the context of its first run.
 
     Raises:
         Refused: every run needs values that a repeat would not have.
@@ -119,9 +114,7 @@ def plan_redrive(
         letter
         for letter in reversed(letters)
         if (context := contexts.get(letter.run.id))
-        and not (
-            _loses_values(context, has_contexts=has_contexts) and takes_values(letter.job.spec)
-        )
+        and not (context.is_partial and takes_values(letter.job.spec))
     ]
     if not repeatable:
         raise values_not_stored(letters[0].job)
@@ -132,7 +125,7 @@ def plan_redrive(
         "their values are too large for one redrive; start another": len(repeatable) - len(chosen),
     }
     notes = [f"{count:,} left out, because {cause}" for cause, count in left_out.items() if count]
-    copied = [letter.run for letter in chosen if has_contexts]
+    copied = [letter.run for letter in chosen]
     return replace(
         blank,
         runs=tuple((letter.run.id, letter.job.id) for letter in chosen),
@@ -142,7 +135,3 @@ def plan_redrive(
         contexts={run.id: contexts[run.id] for run in copied},
         failed_us={run.id: run.completed_us for run in copied},
     )
-
-
-def _loses_values(context: RunContext, *, has_contexts: bool) -> bool:
-    return context.is_partial or (bool(context.events) and not has_contexts)

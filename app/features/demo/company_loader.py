@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
-from msgspec import UNSET
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
@@ -169,13 +168,12 @@ class CompanyLoader:
 
     async def _save_calendars_and_template(self, company: Company) -> None:
         year = to_datetime(self._services.clock.now_us()).year
-        is_marked = self._view.rules().marks_demo_calendars_and_templates
         for calendar in company.calendars:
             if self._view.calendar(calendar.name) is None:
                 years = year - YEARS_BEHIND, year + YEARS_AHEAD
                 resolved = await run_in_threadpool(resolve, calendar, *years)
                 await self._gate.writer(CalendarWrites).save(
-                    replace(resolved, is_demo=is_marked or UNSET),
+                    replace(resolved, is_demo=True),
                     if_version=0,
                     **self._write(f"calendar/{calendar.name}"),
                 )
@@ -184,7 +182,7 @@ class CompanyLoader:
                 template,
                 text,
                 namespace=TEMPLATE_NAMESPACE,
-                is_demo=is_marked,
+                is_demo=True,
                 **self._write(template.version),
             )
 

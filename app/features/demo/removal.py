@@ -92,7 +92,7 @@ async def _delete_runs(services: Services, jobs: list[Job], actor: str, key: str
     view = services.gate.view
     labels = tuple(label for label in map(import_label, jobs) if view.last_import(label))
     command = DeleteHistory(labels=labels, jobs=tuple(job.id for job in jobs))
-    if not services.access.permits(Need(command.NEEDS)) or services.context.level() < command.LEVEL:
+    if not services.access.permits(Need(command.NEEDS)):
         return False
     await carry_out(services, command, actor, sub_request_id(key, "history"))
     return True

@@ -70,8 +70,6 @@ class SalesLoader:
         return [self._versions[0].document]
 
     def _obstacle(self) -> str:
-        if not self._node.view.rules().stores_files:
-            return "upgrade all nodes, and load the demo again"
         if not all(map(find_spec, LIBRARIES)):
             return "install chronos-cron[console] on this node, and load the demo again"
         return ""

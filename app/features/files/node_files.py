@@ -31,7 +31,6 @@ from engine.model.runs.working_folder import Commits, FolderChanges
 from engine.model.workflows.workflow import workflow_id
 
 HISTORY_WAIT_S: Final = 8.0
-NOT_UPGRADED: Final = "no files are stored until all nodes are upgraded"
 
 
 class TooFewCopies(ChronosError):
@@ -117,8 +116,6 @@ class NodeFiles:
         return upstream_files(node.view, node.history, request.execution, node.clock.now_us())
 
     async def publish(self, order: Order, ran: Ran) -> Ran:
-        if not self._node.view.rules().stores_files:
-            return structs.replace(ran, report=ran.report.with_files(())).unstored(NOT_UPGRADED)
         namespace = order.namespace
         report = ran.report.with_files(_checked(namespace, file) for file in ran.report.files)
         ran = structs.replace(ran, report=report)

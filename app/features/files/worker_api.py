@@ -14,7 +14,7 @@ from app.api.deps import actor_of, node_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, check
-from app.features.files.node_files import NOT_UPGRADED, NodeFiles, TooFewCopies
+from app.features.files.node_files import NodeFiles, TooFewCopies
 from app.features.files.schemas import ContentCopies, ReceivedContent, UploadedContent
 from app.features.files.transfers import (
     DOWNLOAD,
@@ -132,8 +132,6 @@ async def upload_attempt_content(
 ) -> Reply[ReceivedContent]:
     """Upload a piece of a file that an attempt has left, before reporting its result."""
     held = await _held_attempt(request, name, execution_id, attempt)
-    if not node_of(request).view.rules().stores_files:
-        raise Refusal("CONFLICT", NOT_UPGRADED)
     if size > limits.RUN_FILES_SIZE.maximum:
         raise invalid("size", limits.RUN_FILES_SIZE.reason)
     content = ContentId(Area.FILES, held.job.namespace, digest)

@@ -223,8 +223,7 @@ class GitOpsController:
             return
         await asyncio.to_thread(warn_about_unmatched_selectors, view, plan)
         notes = with_warnings(plan.ignored, plan.warnings)
-        has_new_notes = view.rules().stores_git_sync_details and notes != synced.ignored
-        ignored = notes if has_new_notes else None
+        ignored = notes if notes != synced.ignored else None
         is_changed = kept_now or plan.removed or ignored is not None or synced.commit != commit
         if is_changed or synced.fault or synced.removing:
             await self._note(repository, commit, kept=kept_now, gone=plan.removed, ignored=ignored)

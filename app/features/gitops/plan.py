@@ -124,13 +124,10 @@ def known_files(
         return []
     if templates_of(view, repository):  # nor have templates, which may share a file with jobs
         return []
-    is_upgraded = view.rules().stores_git_sync_details
     stale = {
         file_of(record.digest)
         for key, record in synced.things.items()
-        if key in reverted
-        or names_folder(record.digest)
-        or (is_upgraded and is_short(record.digest))
+        if key in reverted or names_folder(record.digest) or is_short(record.digest)
     }
     return sorted({file_of(record.digest) for record in synced.things.values()} - stale)
 
@@ -153,7 +150,7 @@ def plan_sync(
     for key, record in synced.things.items():
         by_file.setdefault(file_of(record.digest), []).append(key)
     plan, problems = Plan(commit), list[Problem]()
-    owners, is_upgraded = _other_owners(view, repository), view.rules().stores_git_sync_details
+    owners = _other_owners(view, repository)
 
     digests: dict[str, str] = {}
 
@@ -202,11 +199,7 @@ def plan_sync(
             except InvalidDocument as error:
                 problems += [replace(item, field=f"{entry.path}: kind") for item in error.problems]
                 continue
-            digest = (
-                full_digest(entry.digest, entry.document, entry.code)
-                if is_upgraded
-                else entry.digest
-            )
+            digest = full_digest(entry.digest, entry.document, entry.code)
             if define(key, entry.path, digest):
                 source = CommitDocument(key, digest, entry.path, entry.document, entry.code)
                 _compare(view, plan, source, None if key in reverted else synced.things.get(key))
@@ -215,7 +208,7 @@ def plan_sync(
     plan.deleted = tuple(key for key in plan.removed if key not in owners)
     _check_deletions(plan.deleted, mistakes, synced)
     new_reasons = {reason for path, reason in plan.ignored.items() if path not in synced.ignored}
-    plan.hides_removal = is_upgraded and bool(plan.deleted and new_reasons - {KUBERNETES})
+    plan.hides_removal = bool(plan.deleted and new_reasons - {KUBERNETES})
     return plan
 
 

@@ -53,7 +53,6 @@ class PingWrites:
         self._proposer = gate.proposer
         self._job_writes = gate.jobs
         self._view = gate.view
-        self._level = gate.level
         self._clock = gate.clock
         self._batcher = PingBatcher(self._propose)
         self._jobs: Sequence[Job] = ()
@@ -110,8 +109,8 @@ class PingWrites:
             exit_status=exit_status,
             text=text,
             source=source,
-            sent_by=str(sender) if sender and self._level.rules.has_run_contexts else "",
-            report=report if report and self._level.rules.records_attempt_reports else UNSET,
+            sent_by=str(sender) if sender else "",
+            report=report or UNSET,
         )
         await self._batcher.take(ping)
 

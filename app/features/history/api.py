@@ -74,7 +74,7 @@ async def delete_import(
             f"{label} had runs in {', '.join(before)}; name a namespace to delete only its runs"
         )
         add_warning("import", ("", label), "namespace", message)
-    if not dry_run and services.view.rules().deletes_anomalies_of_imports:
+    if not dry_run:
         stored = services.view.findings()
         ids = await run_in_threadpool(_anomaly_ids, history, label, command.namespace, stored)
         command = structs.replace(command, anomalies=ids)

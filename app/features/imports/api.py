@@ -185,12 +185,7 @@ async def import_jobs(
         branch=branch,
         namespace=namespace,
         crontab=crontab,
-        # Another region may run an earlier release, which would refuse the jobs.
-        knows_machines=services.gate.level.rules.knows_machines
-        and (crontab.upgrade or not services.context.view.resources("region")),
-        knows_conditions=crontab.upgrade
-        and services.gate.level.rules.watches_crontabs
-        and not services.context.view.resources("region"),
+        knows_conditions=crontab.upgrade,
     )
     files = unpack_files(await body_of(request), name)
     # The jobs of a crontab that has been emptied are still reported.

@@ -6,7 +6,7 @@ import asyncio
 import hashlib
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 import msgspec
@@ -18,7 +18,6 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, imported_execution_id, imported_job_id
 from engine.model.jobs.job import Job
 from engine.model.runs.finished_run import FinishedRun
-from engine.model.runs.report import NO_REPORT
 from engine.state.messages import Accepted
 from engine.state.messages.imports import ImportedJob, ImportedRun, ImportExecutions
 
@@ -88,8 +87,6 @@ class ImportWrites:
                 return Imported(fresh, repeated)
             rows = zip(ids, runs, owners, strict=True)
             chosen = [(run_id, run, owner) for run_id, run, owner in rows if run_id is not None]
-            if not self._view.rules().records_attempt_reports:
-                chosen = [(run_id, _without_cause(run), owner) for run_id, run, owner in chosen]
             command = _command(label, upto, chosen)
             # Results are cached by request ID. Each try therefore needs its own ID, and so does a
             # different batch that is sent under the same key.
@@ -109,12 +106,6 @@ def owner_of(label: str, run: FinishedRun, job: Job | None) -> ImportedJob:
         job_id = imported_job_id(label, run.namespace, run.name)
         return ImportedJob(job_id, run.namespace, run.name, {})
     return ImportedJob(job.id, job.namespace, job.name, dict(job.spec.tags))
-
-
-def _without_cause(run: FinishedRun) -> FinishedRun:
-    """Drop a report that has only a cause, so that older nodes do not prevent the import."""
-    has_only_cause = run.report and msgspec.structs.replace(run.report, cause_line="") == NO_REPORT
-    return replace(run, report=None) if has_only_cause else run
 
 
 def _command(

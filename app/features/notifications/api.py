@@ -197,7 +197,7 @@ async def _record_test(services: Services, channel: Resource, *, is_delivered: b
     command = RecordChannelTest(
         channel=channel.key, version=channel.version, is_delivered=is_delivered
     )
-    if services.node.leader() and services.gate.proposer.is_supported(command):
+    if services.node.leader():
         try:
             await services.gate.proposer.propose(command, services.config.cluster.node_id, "")
         except ChronosError as error:

@@ -216,8 +216,6 @@ class AlertCollector:
         disabled by default, so being disabled shows no intent in that case. Steps follow their
         workflow.
         """
-        if run.trigger is Trigger.BACKFILL and not self._view.rules().records_losses:
-            return False
         if run.part and (parent := self._view.execution(run.part.run)):
             workflow = self._view.job(parent.job_id)
             if workflow is not None and (is_step(job.id) or not job.enabled):
@@ -231,7 +229,7 @@ class AlertCollector:
         """Return whether a missed run raises no alert unless more follow; see `MissStreaks`."""
         is_event = isinstance(event, ExecutionEnded) and event.execution.trigger is Trigger.EVENT
         is_debounced = is_event and event.reason_code is Reason.REPLACED
-        if self._view.rules().records_losses and not is_debounced:
+        if not is_debounced:
             return False
         from app.features.notifications.miss_streaks import MissStreaks  # rarely used
 

@@ -83,7 +83,7 @@ def ongoing_alerts(
                 yield from open_alerts(view, now, IncidentIdentity(topic=topic, rule=rule.key))
     if any(AlertKind.FINDING in rule.spec.on for rule in rules):
         yield from _anomaly_alerts(view, now)
-    yield from alarm_alerts(view, alarms(), now)
+    yield from alarm_alerts(alarms(), now)
 
 
 def _anomaly_alerts(view: View, now: Instant) -> Iterator[Alert]:

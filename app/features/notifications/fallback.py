@@ -1,7 +1,7 @@
 """Sends a node's alarms straight to the channels when the leader's notifier does not.
 
 That happens when there is no leader, when the notifier or leadership itself is a failing task, when
-the leader cannot reach this node, and when the leader runs an older release. The alert rules apply
+the leader cannot reach this node. The alert rules apply
 as usual, but the incidents exist only in this node's memory.
 """
 
@@ -70,7 +70,7 @@ class FallbackNotifier:
             await self._deliver(key, now)
 
     def _overdue_alerts(self, now: Instant) -> list[Alert]:
-        alerts = list(alarm_alerts(self._view, self._alarms(), now, self._incidents.values()))
+        alerts = list(alarm_alerts(self._alarms(), now))
         self._first_seen = {alert.key: self._first_seen.get(alert.key, now) for alert in alerts}
         if not alerts:
             return []

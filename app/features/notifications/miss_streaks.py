@@ -1,6 +1,6 @@
 """Counts the missed runs for which the state records no loss.
 
-Those are event runs that later events replace, and all missed runs below log format level 5.
+Those are event runs that later events replace.
 """
 
 from __future__ import annotations

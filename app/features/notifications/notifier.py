@@ -32,7 +32,6 @@ from engine.history.readable import Readable
 from engine.model.incident import Incident, Message
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
-from engine.state.levels import rules_at
 from engine.state.messages.incidents import RecordIncidents
 
 POLL_INTERVAL_S: Final = 0.5
@@ -57,7 +56,6 @@ class Notifier:
     Args:
         node: this node's ID, recorded as the actor of its commands.
         epoch: returns the epoch of this node's leadership, or 0 if it is not the leader.
-        level: returns the log format level that all nodes support.
         alarms: returns the cluster's alarms.
         send: delivers a message; called in a thread.
         tallies: returns each job's run and failure counts since an instant; called in a thread.
@@ -74,7 +72,6 @@ class Notifier:
         clock: Clock,
         *,
         epoch: Callable[[], int],
-        level: Callable[[], int],
         alarms: Callable[[], list[Alarm]],
         send: Send,
         tallies: Callable[[Instant], Mapping[JobId, Tally]] = lambda _: {},
@@ -87,7 +84,6 @@ class Notifier:
         self._store = store
         self._clock = clock
         self._epoch = epoch
-        self._level = level
         self._alarms = alarms
         self._send = send
         self._tally = tallies
@@ -147,7 +143,7 @@ class Notifier:
         now, alerted_index = self._clock.now_us(), self._collected_index()
         number, alerts = self._collector.after(self._number, now, self._inherited_index)
         has_channels = bool(view.resources("channel"))
-        if self._level() < RecordIncidents.LEVEL or not (has_channels or self._has_work(alerts)):
+        if not (has_channels or self._has_work(alerts)):
             self._number = number
             return
         if not has_channels and 0 < now - self._planned_us < UNNOTIFIED_INTERVAL_US:
@@ -179,7 +175,7 @@ class Notifier:
             for current in view.incidents()
             if sent and any(message.id in sent for message in current.messages)
         }
-        changed = plan(view, rules, (*alerts, *self._ongoing_alerts), now, level=self._level())
+        changed = plan(view, rules, (*alerts, *self._ongoing_alerts), now)
         news |= {incident.id: incident for incident in changed}
         if news or (alerted_index and not view.alerted_index):
             incidents = tuple(_updated(current, sent) for current in news.values())
@@ -207,15 +203,12 @@ class Notifier:
 
     def _has_work(self, alerts: Sequence[Alert]) -> bool:
         """Return whether a cluster without channels has incidents to record or resolve."""
-        if not rules_at(self._level()).groups_incidents_by_cause:
-            return False
         return bool(alerts) or any(incident.is_open for incident in self._store.view.incidents())
 
     def _collected_index(self) -> int:
         """Return the log index up to which all alerts are collected, or 0 to store none."""
         index = self._collector.index
-        is_supported = rules_at(self._level()).records_alerted_index
-        return index if is_supported and not self._collector.gaps else 0
+        return 0 if self._collector.gaps else index
 
     def _as_news(self, alerts: list[Alert], now: Instant) -> list[Alert]:
         """Date alerts after the recorded recoveries, and drop those from before the first channel.

@@ -15,7 +15,6 @@ from app.features.notifications.rules import Rule
 from app.features.notifications.tracking import (
     RECORD_INTERVAL_US,
     TRACKED_KINDS,
-    downgraded,
     recently_ended,
     upgraded,
     with_failures,
@@ -25,9 +24,7 @@ from app.features.notifications.tracking import (
 from engine.core.containment import report_item_failure
 from engine.core.english import counted
 from engine.core.ids import Instant, incident_id
-from engine.core.version import LEVEL
 from engine.model.incident import AlertKind, Incident
-from engine.state.levels import rules_at
 from engine.state.view import View
 
 GROUP_WAIT_US: Final = 2_000_000
@@ -43,7 +40,6 @@ def plan(
     now: Instant,
     *,
     incidents: Iterable[Incident] | None = None,
-    level: int = LEVEL,
 ) -> list[Incident]:
     """Return the incidents that are new or have changed, with the messages to send.
 
@@ -53,10 +49,8 @@ def plan(
         alerts: the new alerts, and all ongoing ones.
         now: the current time, in microseconds UTC.
         incidents: the existing incidents, to use instead of those in `view`.
-        level: the log format level that all nodes support.
     """
     existing = view.incidents() if incidents is None else [*incidents]
-    is_current = rules_at(level).groups_incidents_by_cause
     latest_by_key = {
         incident.key: incident for incident in existing
     }  # the latest incident for each cause
@@ -66,8 +60,6 @@ def plan(
     ]
     latest = {alert.job_id: alert for alert in alerts if alert.kind is AlertKind.WARNING}
     unwarned = {job_id for job_id, alert in latest.items() if alert.is_over}
-    if not is_current:
-        problems = [*map(_for_older_nodes, problems)]
     for alert in Grouper(view, existing, rules, now).assign(problems):
         causes[alert.key].append(alert)
     changed: list[Incident] = []
@@ -92,19 +84,9 @@ def plan(
         except Exception as error:
             report_item_failure("incident", key, error)
             continue
-        if incident is not before and not is_current:
-            incident = downgraded(incident, level)
         if incident != before:
             changed.append(incident)
-    if not rules_at(level).records_incident_identities:  # older nodes know only the key
-        return [structs.replace(incident, recorded_identity=UNSET) for incident in changed]
     return changed
-
-
-def _for_older_nodes(alert: Alert) -> Alert:
-    """Return an alert without the groupings that a leader of an older release cannot continue."""
-    group = None if alert.kind is AlertKind.NOT_DONE else alert.group
-    return alert._replace(blocked_by=(), group=group)
 
 
 def _advance(

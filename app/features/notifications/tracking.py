@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from msgspec import UNSET, structs
+from msgspec import structs
 
 from app.features.notifications.alerts import FRESH_US, RECURRENCE_WINDOW_US, Alert
 from engine.core.ids import Instant, JobId
@@ -21,7 +21,6 @@ from engine.model.runs.execution import Status
 from engine.model.runs.log_text import mask
 from engine.model.runs.outcome import Outcome
 from engine.model.workflows.workflow import graph_of, is_step, workflow_id
-from engine.state.levels import rules_at
 from engine.state.view import View
 
 TRACKED_KINDS: Final = frozenset(
@@ -217,22 +216,3 @@ def upgraded(view: View, incident: Incident) -> Incident:
         for job_id, job in zip(incident.jobs, map(view.job, incident.jobs), strict=True)
     }
     return structs.replace(incident, affected=affected)
-
-
-def downgraded(incident: Incident, level: int) -> Incident:
-    """Remove the fields and messages that older releases cannot read from an incident."""
-    incident = structs.replace(incident, first_us=UNSET, previous_us=UNSET)
-    if rules_at(level).records_losses:
-        return incident
-    if rules_at(level).tracks_jobs_of_incidents:
-        affected = {
-            job_id: structs.replace(job, name="", tags={}, losses=0, work="")
-            for job_id, job in incident.affected.items()
-        }
-        return structs.replace(incident, affected=affected)
-    messages = tuple(
-        structs.replace(message, jobs=())
-        for message in incident.messages
-        if message.news not in (NotificationReason.UPDATED, NotificationReason.REMINDER)
-    )
-    return structs.replace(incident, affected={}, namespace="", job_name="", messages=messages)

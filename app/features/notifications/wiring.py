@@ -85,7 +85,6 @@ def notifier(node: NodeContext) -> Notifier:
         node.store,
         node.clock,
         epoch=node.epoch,
-        level=node.level,
         alarms=lambda: node.control.alarms(),  # noqa: PLW0108  # set later
         send=node.get(sender).send,
         tallies=node.replication.queries.tallies,

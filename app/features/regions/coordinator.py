@@ -27,7 +27,7 @@ from engine.federation.register import Ballot, Register
 from engine.model.resource import REGION, key_of
 from engine.raft.store import Store, accepted
 from engine.scheduler.regions import RegionRouter
-from engine.state.messages.regions import ChangeHandoffs, ClearHandoffs, NoteRegister
+from engine.state.messages.regions import ClearHandoffs, NoteRegister
 
 if TYPE_CHECKING:
     from engine.scheduler.handoffs import HandoffService
@@ -193,7 +193,7 @@ class Regions:
             load=self._load(),
             through_us=through_us,
             behind=behind,
-            hands_off=view.level() >= ChangeHandoffs.LEVEL,
+            hands_off=True,
         )
 
     # ---- requests from other regions ----

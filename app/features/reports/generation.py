@@ -55,7 +55,6 @@ from engine.history.export.exporter import export_progress
 from engine.history.readable import fetch_one
 from engine.history.retention.window import window_notice
 from engine.history.sandbox.file_calls import file_calls
-from engine.model.kinds.query import is_level_6_chart
 from engine.model.kinds.report import PinnedFile, ReportPart
 from engine.model.parameter import names_in
 from engine.model.run_view import RunView
@@ -435,10 +434,13 @@ def _with_figure(section: Section, figure: Figure) -> Section:
 
 
 def _draws_all_rows(part: ReportPart, query: Query) -> bool:
-    """Return whether a part's chart has no limit. That of release 0.1.3 had its table's rows."""
-    has_new_options = is_level_6_chart(query.spec.chart.model_dump() if query.spec.chart else {})
+    """Return whether a part's chart has no limit. A simple chart draws only its table's rows."""
+    chart = query.spec.chart.model_dump() if query.spec.chart else {}
+    is_simple = chart.get("kind") not in ("grouped_bar", "histogram", "none") and not (
+        "panels" in chart or "aggregate" in chart
+    )
     has_limit = part.limit != ReportPart.model_fields["limit"].default
-    return (part.is_tile or has_new_options) and not has_limit
+    return (part.is_tile or not is_simple) and not has_limit
 
 
 def _section(

@@ -11,7 +11,7 @@ from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
-from engine.model.kinds.query import QuerySpec, is_level_6_chart
+from engine.model.kinds.query import QuerySpec
 from engine.model.parameter import Parameter, ParameterType
 from engine.model.resource import Resource
 from engine.model.saved_query import Chart, SavedQuery
@@ -54,8 +54,7 @@ class SavedQueryWrites:
         if old and (is_moved or self._gate.view.resource(old.key) is None):
             _check_version(old, if_version)
             if_version = 0  # the resource is new
-            if self._gate.level.rules.continues_resource_versions:
-                previous_version = old.version
+            previous_version = old.version
         saved = await self._gate.resources.save(
             KINDS[KIND],
             document,
@@ -94,15 +93,13 @@ class SavedQueryWrites:
     def _in_earlier_format(self, old: Resource, document: Document) -> SavedQuery | None:
         """Return the edit of an earlier release's query, if it is not to become a resource yet.
 
-        That is so if nothing changes, or if some nodes still run that release.
+        That is so if nothing changes.
         """
         earlier = self._gate.view.saved_query(old.name)
         if earlier is None or self._gate.view.resource(old.key):
             return None
         written = KINDS[KIND].read(document)
         spec = QuerySpec.model_validate(written.body)
-        if spec.columns or is_level_6_chart(written.body.get("chart", {})):
-            return None
         edited = replace(
             earlier,
             namespace=written.namespace,
@@ -115,8 +112,7 @@ class SavedQueryWrites:
             ),
             chart=Chart(**spec.chart.model_dump()) if spec.chart else Chart(),
         )
-        stays = edited == earlier or not self._gate.level.rules.continues_resource_versions
-        return edited if stays else None
+        return edited if edited == earlier else None
 
 
 def _check_version(query: Resource, expected: int | None) -> None:

@@ -234,7 +234,7 @@ class SubscriptionManager:
             epoch=self._epoch(),
             moved=tuple(moved),
             undelivered=tuple(event for delivery in finished for event in delivery.lost),
-            cursors=cursors if self._store.view.rules().has_subscription_cursors else None,
+            cursors=cursors,
         )
         await self._store.propose(command, actor=self._node)
         for delivery, count in finished.items():

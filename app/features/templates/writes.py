@@ -121,7 +121,7 @@ class TemplateWrites:
         )
         index = self._index()
         entry = index.get((namespace, template.ref))
-        if entry and self._gate.level.rules.keeps_used_template_versions:
+        if entry:
             if template.order < entry.newest.order:
                 command = structs.replace(command, is_earlier=True)
             if len(entry.versions) >= VERSIONS_MAX:  # publishing drops the versions beyond these

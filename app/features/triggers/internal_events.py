@@ -168,11 +168,10 @@ class InternalEventReader:
         return True
 
     async def _record_positions(self) -> None:
-        """Record where the next leader continues. Older nodes know only one position."""
+        """Record where the next leader continues."""
         behind = tuple((name, after.entry - 1) for name, after in self._behind.items())
-        if not behind or self._store.view.rules().limits_each_namespace:
-            command = HearJobs(upto=self._after.entry - 1, behind=behind)
-            await self._store.propose(command, actor=self._node)
+        command = HearJobs(upto=self._after.entry - 1, behind=behind)
+        await self._store.propose(command, actor=self._node)
 
     def _by_namespace(
         self, entries: Iterable[JournalEvent], since_us: Instant

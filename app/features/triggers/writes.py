@@ -95,7 +95,6 @@ class EventWrites:
     def __init__(self, gate: Gate):
         self._proposer = gate.proposer
         self._view = gate.view
-        self._level = gate.level
         self._clock = gate.clock
         self._find_taken = gate.find_taken
         self._found_upto = gate.found_upto
@@ -149,7 +148,7 @@ class EventWrites:
         namespaces = access_of(actor).namespaces_with("event:create")
         if namespace is not None:
             namespaces = namespaces.within(NamespaceSet(frozenset((namespace,))))
-        sender = str(actor) if self._level.rules.has_run_contexts else ""
+        sender = str(actor)
         async with self._matching[_namespace_of_trigger(only) if only else namespaces]:
             fates, passed, ignored = await asyncio.to_thread(
                 self._match, events, sender, namespaces, only, on_unfit, can_redirect, lookback_us

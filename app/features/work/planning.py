@@ -170,7 +170,7 @@ class RepairPlanner:
             plan.items.values(),
             {key for key, work in plan.known.items() if work.outcome is Outcome.OPEN},
             newest_first=request.newest_first,
-            takes_turns=self._view.rules().repairs_in_turns and not (request.overlap or is_mark),
+            takes_turns=not (request.overlap or is_mark),
         )
         plan.items = {item.work: item for item in ordered}
         if len(json.encode((plan.items, plan.known))) > PLAN_BYTES_MAX:

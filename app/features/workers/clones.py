@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 
-from msgspec import UNSET, Struct
+from msgspec import Struct
 from starlette.requests import Request
 from starlette.responses import Response
 
@@ -70,7 +70,6 @@ async def refuse_while_commands_wait(
     worker = node.view.worker(name)
     if (
         not (worker and worker.machine and newcomer.machine)
-        or worker.machine.started_us is UNSET  # an earlier release, whose commands end with it
         or worker.machine.directory_id == newcomer.machine.directory_id
         or worker.by != actor
         or worker.is_silent(node.clock.now_us())

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from app.features.workers.worker_service import WorkerService
 from app.node.context import NodeContext
-from engine.model.runs.execution import Execution
 
 
 def setup(node: NodeContext) -> None:
@@ -16,17 +15,11 @@ def setup(node: NodeContext) -> None:
 def worker_service(node: NodeContext) -> WorkerService:
     dispatch = node.dispatch
 
-    async def append_to_log(run: Execution, text: str) -> None:
-        from app.features.logs.reported import ReportedLogs  # only outdated workers need it
-
-        await node.get(ReportedLogs).append(run, text)
-
     return WorkerService(
         node.gate.proposer,
         node.view,
         node.clock,
         dispatch.opener.secret,
-        append_to_log,
         dispatch.logs,
         node.hooks.find_cluster_files,
     )

@@ -21,6 +21,7 @@ from app.features.workers.exchange import (
     HeldAttempt,
     Report,
 )
+from app.features.workers.writes import refuse_outdated
 from app.node.event_stream import Follower
 from app.node.sensitive_requests import reported_result, request_to_send
 from app.writes.gathering import RequestBatcher
@@ -44,7 +45,6 @@ from engine.dispatch.secrets.substitution import (
 from engine.guard.caller import access_of
 from engine.guard.need import job_of_run, target_needs
 from engine.logs.store import LogStore
-from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.state.allowed_workers import worker_refusal
@@ -58,6 +58,7 @@ from engine.state.messages.workers import (
     NoteWorkers,
     ReportAttempts,
 )
+from engine.state.migrations.releases import is_unsupported, keeps_folders
 from engine.state.view import View
 from engine.state.worker_registry import SILENCE_US, Worker
 
@@ -71,11 +72,6 @@ SHARED_CLAIMS_MAX: Final = 3
 """Number of claims in a row, 50 ms apart, after which a worker takes what others have not."""
 RUN_PERMISSION: Final = "worker:run"
 USE_SECRET_PERMISSION: Final = "secret:use"
-OUTDATED_VERSIONS: Final = ("", "0.1.0")
-"""Worker versions that do not support the full syntax of references in job fields."""
-VERSIONS_WITHOUT_LOGS: Final = (*OUTDATED_VERSIONS, "0.1.2")
-VERSIONS_WITHOUT_FILES: Final = (*VERSIONS_WITHOUT_LOGS, "0.1.3", "0.1.4")
-VERSIONS_WITHOUT_FOLDERS: Final = (*VERSIONS_WITHOUT_FILES, "0.2.0")
 
 
 class WorkerService:
@@ -88,7 +84,6 @@ class WorkerService:
         view: the committed cluster state.
         clock: the node's clock.
         open_secret: returns the secrets that commands refer to.
-        append_to_log: receives the output of workers that do not upload logs.
         logs: the logs on this node, in which the patterns of metrics are searched.
         files: returns this node's access to code and files.
     """
@@ -99,7 +94,6 @@ class WorkerService:
         view: View,
         clock: Clock,
         open_secret: OpenSecret,
-        append_to_log: Callable[[Execution, str], Awaitable[None]] | None = None,
         logs: LogStore | None = None,
         files: Callable[[], ClusterFiles | None] = lambda: None,
     ):
@@ -109,7 +103,6 @@ class WorkerService:
         self._view = view
         self._clock = clock
         self._open_secret = open_secret
-        self._append_to_log = append_to_log
         self._followers: set[Follower] = set()
         self._seen_workers: set[str] = set()
         self._shared_claims: dict[str, int] = {}
@@ -160,7 +153,7 @@ class WorkerService:
         A long poll outlives a worker that is killed, so it takes no runs once `is_disconnected`.
 
         Raises:
-            Refused: the worker does not exist, or another process has taken over its name.
+            Refused: the worker does not exist, is too old, or has lost its name to another process.
             ChronosError: there is no leader.
         """
         self._note(name, actor)
@@ -181,6 +174,8 @@ class WorkerService:
                 if worker is not None and is_it:
                     # another node claimed further, and its response was lost
                     turn = max(turn, worker.turn)
+                    if not asked.holds:  # it may have registered before the nodes were upgraded
+                        refuse_outdated(name, worker.version)
                 if worker is None or not is_it or self._should_claim(worker, turn, asked, actor):
                     if is_disconnected is not None and await is_disconnected():
                         return ClaimResponse(self._view.applied_index, turn)
@@ -207,8 +202,8 @@ class WorkerService:
         """
         namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
         is_repeated = worker.turn == turn and bool(worker.given)
-        is_outdated = namespaces != worker.scope and self._view.rules().records_worker_namespaces
-        if not (claim.most or (claim.wait_s and worker.machine)):
+        is_outdated = namespaces != worker.scope
+        if is_unsupported(worker.version) or not (claim.most or (claim.wait_s and worker.machine)):
             return False
         return (
             is_repeated
@@ -279,27 +274,17 @@ class WorkerService:
             raise ChronosError(f"the worker {name} has left the cluster")
         if reason := worker_refusal(request.job.spec, worker, self._view.resource):
             raise Unsendable(reason, is_final=True)
-        if worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
-            reason = "it uses syntax that an outdated worker would pass on incorrectly"
-            raise Unsendable(f"{reason}; upgrade the worker {name}", is_final=True)
         order = await await_secrets(
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
         )
         if job.spec.reads_upstream_files and (files := self._files()):
             order = await with_files(files, request, order)
-        if order.folder and worker.version in VERSIONS_WITHOUT_FOLDERS:
+        if order.folder and not keeps_folders(worker.version):
             reason = f"it needs its working folder; upgrade the worker {name}"
             raise Unsendable(reason, is_final=True)
         if execution.trigger is Trigger.SCHEDULE and (adoption := self._view.adoption_of(job)):
             is_first_attempt = execution.attempt == 1  # cron does not retry what Chronos began
             order = structs.replace(order, cron_root=adoption.root if is_first_attempt else "")
-        needs_files = any(not file.is_absent for file in order.upstream or ())
-        if worker.version in VERSIONS_WITHOUT_FILES and (order.code or needs_files):
-            reason = f"it needs code or files; upgrade the worker {name}"
-            raise Unsendable(reason, is_final=True)
-        if worker.version in VERSIONS_WITHOUT_FILES and job.spec.covers:
-            reason = f"it needs the date of its period; upgrade the worker {name}"
-            raise Unsendable(reason, is_final=True)
         return order
 
     def _unsendable(self, execution: Execution, error: ChronosError) -> AttemptResult:
@@ -361,20 +346,9 @@ class WorkerService:
             batches.add([result], encoded_size_max(result))
         while batch := batches.pop():
             late += await self._propose(ReportAttempts(worker=name, results=tuple(batch)), actor)
-        return late + (await self._record_outputs(name, outputs, actor) if outputs else 0)
-
-    async def _record_outputs(
-        self, name: str, outputs: tuple[AttemptOutput, ...], actor: str
-    ) -> int:
-        """Record the latest output of commands, and return how many have ended meanwhile."""
-        runs = [self._view.execution(output.execution_id) for output in outputs]
-        late = await self._proposer.propose(ReportAttempts(worker=name, said=outputs), actor, "")
-        worker = self._view.worker(name)
-        if self._append_to_log and worker and worker.version in VERSIONS_WITHOUT_LOGS:
-            for position, (run, output) in enumerate(zip(runs, outputs, strict=True)):
-                if run and position not in late:
-                    await self._append_to_log(run, output.text)
-        return len(late)
+        if outputs:
+            late += await self._propose(ReportAttempts(worker=name, said=outputs), actor)
+        return late
 
     async def _propose(self, command: ReportAttempts, actor: str) -> int:
         return len(await self._proposer.propose(command, actor, ""))
@@ -419,7 +393,7 @@ class WorkerService:
             await self._proposer.propose(
                 structs.replace(command, session=worker.session), actor, ""
             )
-            if worker.is_borrowed or not self._view.rules().reserves_worker_names:
+            if worker.is_borrowed:
                 return  # it leaves no reservation of its own
         await self._proposer.propose(command, actor, "")
 
@@ -427,7 +401,7 @@ class WorkerService:
 
     async def _renew(self, name: str, claim: Claim) -> ClaimResponse | None:
         """Return the response to a claim that renews leases, or None for any other claim."""
-        if claim.most or claim.wait_s or not claim.holds or not self._view.rules().leases_commands:
+        if claim.most or claim.wait_s or not claim.holds:
             return None
         await self._confirmations.take(name)  # which also brings the view up to date
         worker = self._view.worker(name)
@@ -443,9 +417,6 @@ class WorkerService:
 
     async def _fence_orders(self, name: str, orders: Iterable[Order]) -> tuple[HeldAttempt, ...]:
         """Return the runs given to a worker that need a lease, after recording that it is alive."""
-        # An older node would count an expired lease as a failure.
-        if not self._view.rules().leases_commands:
-            return ()
         fenced = self._repeatable(
             name, (HeldAttempt(new.execution_id, new.attempt) for new in orders)
         )
@@ -458,7 +429,6 @@ class WorkerService:
     def _repeatable(self, name: str, attempts: Iterable[HeldAttempt]) -> tuple[HeldAttempt, ...]:
         """Return the attempts that another worker could repeat if this one stops responding."""
         others = [worker for worker in self._view.workers() if worker.name != name]
-        rules = self._view.rules()
         repeatable = []
         for attempt in attempts:
             execution = self._leased_execution(name, attempt)
@@ -467,7 +437,7 @@ class WorkerService:
             job = job_of_run(self._view, execution.id)
             if job is None or job.spec.guarantee is Guarantee.AT_MOST_ONCE:
                 continue
-            if any(worker.can_take_over(job.spec, rules) for worker in others):
+            if any(self._view.can_take_over(worker, job) for worker in others):
                 repeatable.append(attempt)
         return tuple(repeatable)
 

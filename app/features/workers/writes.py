@@ -20,9 +20,17 @@ from engine.model.machine import Machine
 from engine.model.targets.command import Command
 from engine.model.validation.checked import problem_of
 from engine.state.messages.workers import RegisterWorker
+from engine.state.migrations.releases import OLDEST_RELEASE, is_unsupported
 
 _MACHINE_BYTES_MAX: Final = 64 << 10
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+
+
+def refuse_outdated(name: str, version: str) -> None:
+    """Raise `Refused` if a worker runs a release that this one cannot work with."""
+    if is_unsupported(version):
+        message = f"the worker {name} runs {version[:40]}, but {OLDEST_RELEASE} or later is needed"
+        raise Refused("FORBIDDEN", f"{message}; upgrade it, and start it again")
 
 
 class WorkerWrites:
@@ -49,8 +57,9 @@ class WorkerWrites:
 
         Raises:
             InvalidDocument: the name, the labels or the number of slots is invalid.
-            Refused: the name is registered to another API key.
+            Refused: the name is registered to another API key, or the worker is too old.
         """
+        refuse_outdated(name, version)
         problems = []
         if not _NAME.fullmatch(name):
             hint = "use 1 to 64 letters, digits, '.', '_' or '-'"
@@ -64,10 +73,6 @@ class WorkerWrites:
             )
         if machine and len(msgspec.json.encode(machine)) > _MACHINE_BYTES_MAX:
             problems.append(Problem("machine", "is too large", "allow all users with *"))
-        if holds and not self._view.rules().hands_over_commands:
-            # The field is that of an older node's error, so that a worker treats both alike.
-            hint = "upgrade all nodes, or end these commands and leave out holds"
-            problems.append(Problem("body", "the cluster cannot hand over commands yet", hint))
         if not labels:
             problems.append(Problem("labels", "are missing", "host=db1"))
         try:  # labels that are invalid in a job could never be selected
@@ -75,8 +80,6 @@ class WorkerWrites:
         except ValidationError as error:
             problems += [problem_of(detail, Command) for detail in error.errors()]
         InvalidDocument.raise_if_any(problems)
-        if machine and not self._view.rules().hands_over_commands:
-            machine = msgspec.structs.replace(machine, started_us=UNSET)
         scope = access_of(actor).where_unconditional("worker:run")
         command = RegisterWorker(
             worker=name,
@@ -84,7 +87,7 @@ class WorkerWrites:
             labels=tuple(sorted(f"{key}={value}" for key, value in labels.items())),
             version=version[:40],
             places=places,
-            machine=machine if self._view.rules().knows_machines else UNSET,
+            machine=machine,
             holds=tuple(holds) or UNSET,
             namespaces=tuple(sorted(scope.names)),
             others=scope.others,

@@ -258,8 +258,7 @@ class ResumePlanner:
                 work.add_repair(run)
         repaired = {*filter(work.is_complete, failed)}
         # Later resumes and retries must know about the repairs too.
-        if self._view.rules().records_repairs:
-            work.add_marks(work.repairs_as_marks(repaired))
+        work.add_marks(work.repairs_as_marks(repaired))
         return repaired, risks
 
     def _plan_sub_runs(

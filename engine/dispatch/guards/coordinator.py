@@ -67,7 +67,6 @@ class TargetCoordinator:
         node: this node's ID, recorded as the actor of its proposals.
         guards: the target guards of this node's dispatcher.
         epoch: returns this node's leadership epoch, or 0 if it is not the leader.
-        level: returns the log format level that all members support.
     """
 
     def __init__(
@@ -77,13 +76,11 @@ class TargetCoordinator:
         guards: Guards,
         *,
         epoch: Callable[[], int],
-        level: Callable[[], int],
     ):
         self._node = node
         self._store = store
         self._guards = guards
         self._epoch = epoch
-        self._level = level
         self._reset()
 
     def _reset(self) -> None:
@@ -97,7 +94,7 @@ class TargetCoordinator:
         self._reset()
         while True:
             epoch = self._epoch()
-            if epoch and self._level() >= PutOffAttempts.LEVEL:
+            if epoch:
                 try:
                     await self.synchronize(epoch)
                 except (ChronosError, ValueError) as error:

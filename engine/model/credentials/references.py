@@ -125,19 +125,8 @@ def has_escapes(texts: Iterable[tuple[str, str]]) -> bool:
 
 
 def change_has_escapes(change: Change) -> bool:
-    """Return whether a run's request overrides contain an escape such as `${!secret:NAME}`.
-
-    Nodes below version 4 of the log format do not remove such escapes.
-    """
+    """Return whether a run's request overrides contain an escape such as `${!secret:NAME}`."""
     return has_escapes(texts_in((change.url, change.headers, change.body, change.options)))
-
-
-def uses_level_4_syntax(spec: JobSpec) -> bool:
-    """Return whether a job uses reference syntax that release 0.1.0 sends as literal text.
-
-    That syntax is an escape, or a `!` in a vault path.
-    """
-    return spec.has_escapes or any(map(is_level_4_name, spec.secrets))
 
 
 def is_level_4_name(name: str) -> bool:

@@ -1,6 +1,6 @@
 """The marks with which log format level 6 recorded the release that had stored a job.
 
-Level 7 replaces them with fields of the job; see `engine.state.released.stored_jobs`. They are read
+Level 7 replaces them with fields of the job. They are read
 only until then: while an old log is replayed, and while a node of release 0.1.4 remains.
 """
 

@@ -87,12 +87,6 @@ class QueryChart(Checked):
         return _without_empty(given, "kind")
 
 
-def is_level_6_chart(chart: Mapping[str, Any]) -> bool:
-    """Return whether nodes below log format level 6 would fail to read a stored chart."""
-    is_new_kind = chart.get("kind") in ("grouped_bar", "histogram", "none")
-    return is_new_kind or "panels" in chart or "aggregate" in chart
-
-
 class QueryColumn(Checked):
     """How a report shows one column of a query's result."""
 

@@ -67,7 +67,7 @@ def shown_inputs(inputs: dict[str, Any]) -> dict[str, Any]:
 class Sealer(NamedTuple):
     """Encrypts and decrypts the values of one job's runs.
 
-    `is_enabled` is false while some nodes could not decrypt them. Values are then stored as given.
+    `is_enabled` is false without a cipher. Values are then stored as given.
     """
 
     cipher: Cipher | None

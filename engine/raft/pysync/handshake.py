@@ -1,7 +1,7 @@
 """Exchanges hellos, and keeps Raft messages from crossing between clusters.
 
-The rules are in `engine/raft/hello.py`. A hello travels as a field of a message that older releases
-ignore, and a peer that sends none is accepted only while the cluster has no confirmed identity.
+The rules are in `engine/raft/hello.py`. Those for peers of older releases are in
+`engine/raft/older_nodes.py`.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from engine.core.alarms import Alarm
+from engine.core.version import LEVEL
 from engine.raft.hello import (
     Hello,
     conflict_alarms,
@@ -22,6 +23,7 @@ from engine.raft.hello import (
     unknown_secret_alarm,
 )
 from engine.raft.membership import StoredMembership, new_identifier
+from engine.raft.older_nodes import LoggedLevels, OlderNodes, find_older_nodes
 from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import SyncObj, log, now
 from engine.raft.pysync.messages import hello_message
@@ -48,6 +50,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
     stored: StoredMembership
     is_standby: bool
     is_ready: Callable[[], bool]
+    logged_levels: Callable[[], LoggedLevels]
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self.greetings: dict[Any, Hello | None] = {}
@@ -55,6 +58,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self.heard_at: dict[str, float] = {}
         self.obstacle = self.rival = ""
         self.conflicts: tuple[Alarm, ...] = ()
+        self.older_nodes = OlderNodes()
+        self._without_hello: set[str] = set()
         self._contacts: set[Any] = set()
         self.sent_hello: Hello | None = None
         self._review_at = self._repeat_at = self._first_review_at = 0.0
@@ -83,6 +88,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             is_leader=self._isLeader(),
             applied_index=self.raftLastApplied,
             term_starts=self.journal.term_starts,
+            level=LEVEL,
         )
 
     def begin_as_member(self, reason: str) -> None:
@@ -124,13 +130,20 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         """Let the library see only the links to members of this cluster."""
         own, members = self.hello(), self.latest.addresses | self.committed.addresses
         self._review_at = 0.0
+        self.older_nodes = self._find_older_nodes()
         self._SyncObj__connectedNodes = {
             node
             for node, hello in self.greetings.items()
             if node.id in members
+            and node.id not in self.older_nodes.refused
             and not self.stored.exclusion
-            and (own.accepts(hello) if hello else not self.committed.is_confirmed)
+            and hello is not None
+            and own.accepts(hello)
         }
+
+    def _find_older_nodes(self) -> OlderNodes:
+        hellos = [hello for hello in self.greetings.values() if hello]
+        return find_older_nodes(self.selfNode.id, hellos, self._without_hello, self.logged_levels())
 
     def _SyncObj__onNodeConnected(self, node: Any) -> None:  # noqa: N802  # the library's name
         if node in self._contacts:
@@ -140,6 +153,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def _SyncObj__onNodeDisconnected(self, node: Any) -> None:  # noqa: N802  # the library's name
         self.greetings.pop(node, None)
+        self._without_hello.discard(node.id)
         super()._SyncObj__onNodeDisconnected(node)
 
     def _send_hellos(self) -> None:
@@ -149,9 +163,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         has_changed, self.sent_hello = settled != self.sent_hello, settled
         if has_changed or now() >= self._repeat_at:
             self._repeat_at = now() + self.conf.raftMinTimeout
-            for node, hello in list(self.greetings.items()):
-                if has_changed or hello is not None:
-                    self._SyncObj__transport.send(node, hello_message(own))
+            for node in list(self.greetings):
+                self._SyncObj__transport.send(node, hello_message(own))
 
     # Receiving
 
@@ -159,7 +172,10 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         if "hello" not in message:
             if node in self._SyncObj__connectedNodes:
                 super()._SyncObj__onMessageReceived(node, message)
+            elif node in self.greetings and self.greetings[node] is None:
+                self._without_hello.add(node.id)
         elif node in self.greetings and message["hello"].address == node.id:
+            self._without_hello.discard(node.id)
             self.greetings[node] = message["hello"]
             self.receive_hello(message["hello"])
 
@@ -215,6 +231,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def _review(self) -> None:
         """Draw the conclusions from the recent hellos."""
+        if self._find_older_nodes() != self.older_nodes:  # it also depends on the applied log
+            self._admit_peers()
         self._review_at = now() + self.conf.raftMinTimeout / 2
         self._first_review_at = self._first_review_at or now()
         own = self.hello()
@@ -227,14 +245,14 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             for peer in self.heard.values()
             if peer.address in contacts or own.address in peer.latest.addresses
         ]
-        obstacle = self.stored.exclusion or find_obstacle(own, peers)
+        obstacle = self.stored.exclusion or find_obstacle(own, peers) or self.older_nodes.obstacle
         if not self._has_checked_rivals and not self.is_standby:
             obstacle = obstacle or self._check_rivals(own, peers)
         if obstacle and obstacle != self.obstacle:
             log.error("this node %s", obstacle)
             self.step_down()
         self.obstacle = obstacle
-        self.conflicts = tuple(conflict_alarms(own, self.heard.values()))
+        self.conflicts = (*conflict_alarms(own, self.heard.values()), *self.older_nodes.alarms())
         if own.committed.restored_us and self.encryptor and self.encryptor.keeps_rejecting(now()):
             self.conflicts += (unknown_secret_alarm(own),)
         is_cleared = self._has_checked_rivals or self.is_standby

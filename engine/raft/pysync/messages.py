@@ -34,7 +34,7 @@ _FIELDS: Final[dict[str, dict[str, _Type]]] = {
 
 
 def hello_message(hello: Hello) -> dict[str, Any]:
-    """Wrap a hello in a vote for term 0, which older releases ignore."""
+    """Wrap a hello in a vote for term 0, because a new type of message would break the link."""
     return {"type": "pre_vote_ok", "term": 0, "hello": hello}
 
 

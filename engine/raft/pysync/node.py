@@ -22,6 +22,7 @@ from engine.core.quarantine import quarantine_files
 from engine.core.supervisor import critical_thread
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.membership import Membership, MembershipError, read_membership
+from engine.raft.older_nodes import LoggedLevels
 from engine.raft.pysync.config import RaftConfig
 from engine.raft.pysync.library import ROLES, Damaged, DiskFault, Fatal, Node, log, now
 from engine.raft.pysync.links import FaultInjectingTransport, Links
@@ -63,6 +64,7 @@ class RaftNode:
             wait for it.
         on_fatal: called last of all, in the tick thread, with the reason if the node stops itself.
         on_membership: called in the tick thread with each newly committed membership.
+        logged_levels: called in the tick thread, to recognize the peers of older releases.
 
     Attributes:
         quarantine_files: the new names of damaged files that were quarantined; peers restore their
@@ -88,6 +90,7 @@ class RaftNode:
         on_role: Callable[[str], None],
         on_fatal: Callable[[str], None],
         on_membership: Callable[[Membership], None] = lambda _: None,
+        logged_levels: Callable[[], LoggedLevels] = LoggedLevels,
     ) -> None:
         self.config = config
         self._machine, self._time = machine, cluster_time
@@ -96,7 +99,7 @@ class RaftNode:
         self.error = ""
         self.disk_failed = self.lacks_descriptors = False
         self._on_role, self._on_fatal = on_role, on_fatal
-        self._on_membership = on_membership
+        self._on_membership, self._logged_levels = on_membership, logged_levels
         self.is_ready: Callable[[], bool] = lambda: True
         self._inbox: deque[Proposal] = deque()
         self._pending_calls: deque[Callable[[], None]] = deque()
@@ -151,6 +154,7 @@ class RaftNode:
             is_standby=config.is_standby,
             is_ready=lambda: self.is_ready(),  # noqa: PLW0108  # the attribute is set later
             on_membership=self._on_membership,
+            logged_levels=self._logged_levels,
             password=config.secrets or None,
             bindAddress=resolve_bind_address(config.listen or config.address),
             raftMinTimeout=low,
@@ -384,7 +388,8 @@ class RaftNode:
             self._pending_calls.popleft()()
 
     def _take_proposals(self) -> None:
-        waiting = self._replica._getLeader() is None  # public despite its name
+        has_leader = self._replica._getLeader() is not None  # public despite its name
+        waiting = not has_leader or self._replica.older_nodes.holds_proposals
         count = 0
         while self._awaiting_leader and not waiting and count < SUBMIT_MAX:
             self._submit(self._awaiting_leader.popleft())

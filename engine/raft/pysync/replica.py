@@ -10,6 +10,7 @@ from pysyncobj import SyncObjConf, SyncObjConsumer
 
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.membership import write_membership
+from engine.raft.older_nodes import LoggedLevels
 from engine.raft.pysync.append import Append
 from engine.raft.pysync.apply import Apply
 from engine.raft.pysync.clocks import Clocks
@@ -83,6 +84,7 @@ class Replica(Handshake, Members, Clocks, Rejoin, Flow, Votes, Append, Apply, Sn
         name: str = "",
         is_standby: bool = False,
         is_ready: Callable[[], bool] = lambda: True,
+        logged_levels: Callable[[], LoggedLevels] = LoggedLevels,
         on_membership: Callable[[Membership], None] = lambda _: None,
         fork: bool = True,
         node_class: type = Node,
@@ -92,6 +94,7 @@ class Replica(Handshake, Members, Clocks, Rejoin, Flow, Votes, Append, Apply, Sn
         self.folder, self.name = folder, name or address
         self.configured_peers = frozenset({address, *peers})
         self.is_standby, self.is_ready, self.on_membership = is_standby, is_ready, on_membership
+        self.logged_levels = logged_levels
         self.stored = open_membership(
             folder, Member(address, self.name), peers, is_standby=is_standby
         )

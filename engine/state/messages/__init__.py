@@ -35,7 +35,7 @@ class Command(Record, frozen=True, kw_only=True):
     LEVEL: ClassVar[int] = 0
     """The log format level that all nodes must support before the command is proposed."""
     FEATURE: ClassVar[str] = ""
-    """A human-readable name of the feature that needs the command's log format level."""
+    """What a refusal calls the command's feature, if its level is above `OLDEST_LEVEL`."""
     IS_AUTOMATIC: ClassVar[bool] = False
     """Whether only the cluster itself proposes the command. Such commands are not audited."""
     IS_TIMED: ClassVar[bool] = False
@@ -71,7 +71,7 @@ class Command(Record, frozen=True, kw_only=True):
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that this command needs and the feature that needs it.
 
-        Return 0 and "" if it works at every level.
+        All live nodes support a command whose level is `OLDEST_LEVEL` or lower.
         """
         return self.LEVEL, self.FEATURE
 

@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from engine.core.ids import ExecutionId, Instant
 from engine.model.adoption import Adoption, CrontabStatus
 from engine.model.jobs.job import Job
 from engine.state.messages import Command, Event
-
-FEATURE: Final = "watching an adopted machine"
 
 
 class AdoptMachine(Command, frozen=True, kw_only=True):
@@ -17,7 +13,6 @@ class AdoptMachine(Command, frozen=True, kw_only=True):
 
     ABOUT = "adoption.host"
     LEVEL = 7
-    FEATURE = FEATURE
     NEEDS = "admin:cluster"
 
     adoption: Adoption
@@ -28,7 +23,6 @@ class ReleaseMachine(Command, frozen=True, kw_only=True):
 
     ABOUT = "host"
     LEVEL = 7
-    FEATURE = FEATURE
     NEEDS = "admin:cluster"
 
     host: str
@@ -38,7 +32,6 @@ class NoteCrontabs(Command, frozen=True, kw_only=True):
     """Record what a worker's report has shown, if the adoption of `adopted_us` still holds."""
 
     LEVEL = 7
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     host: str

@@ -55,7 +55,6 @@ class NoteAttempts(Command, frozen=True, kw_only=True):
     """Record audited actions that are not commands: refused requests and uses of secrets."""
 
     LEVEL = 3
-    FEATURE = "auditing refused requests"
     IS_AUTOMATIC = True
 
     attempts: tuple[Attempt, ...]
@@ -65,7 +64,6 @@ class SignAudit(Command, frozen=True, kw_only=True):
     """Record the leader's signature of the current audit log head, made in `epoch`."""
 
     LEVEL = 3
-    FEATURE = "signed audit log heads"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -93,7 +91,6 @@ class ReportAuditCheck(Command, frozen=True, kw_only=True):
     """Report the result of a node's check of its own audit log."""
 
     LEVEL = 4
-    FEATURE = "cluster-wide audit alarms"
     IS_AUTOMATIC = True
 
     check: AuditCheck
@@ -106,7 +103,6 @@ class ResolveAuditAlarm(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 4
-    FEATURE = "resolving an audit alarm"
     NEEDS = "admin:audit"
 
     reason: str
@@ -126,7 +122,6 @@ class ErasePerson(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "erasing a person's data"
     NEEDS = "admin:users"
 
     name: str
@@ -136,11 +131,6 @@ class ErasePerson(Command, frozen=True, kw_only=True):
     previous: str = ""
     scope: ErasureScope | None = None
 
-    def required_level(self) -> tuple[int, str]:
-        if self.scope is not None:
-            return RedactRuns.LEVEL, RedactRuns.FEATURE
-        return 4 if self.people or self.records else self.LEVEL, self.FEATURE
-
 
 class RedactRuns(Command, frozen=True, kw_only=True):
     """Replace a secret or an erased name in the output of finished runs.
@@ -149,7 +139,6 @@ class RedactRuns(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 7
-    FEATURE = "changing the output of runs"
     NEEDS = "admin:users"
 
     redaction: Redaction

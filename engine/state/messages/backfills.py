@@ -11,7 +11,6 @@ from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.jobs.job import Document
 from engine.model.runs.backfill import Backfill
 from engine.state.event_documents import EventContext
-from engine.state.features import BY_GENERATION
 from engine.state.messages import Command, Event
 
 
@@ -23,16 +22,11 @@ class StartBackfill(Command, frozen=True, kw_only=True):
 
     ABOUT = "backfill.job_id"
     LEVEL = 1
-    FEATURE = "backfills"
     NEEDS = "backfill:create"
     JOB = "backfill.job_id"
 
     backfill: Backfill
     generation: int = 0
-
-    def required_level(self) -> tuple[int, str]:
-        """Return the required log format level, which is higher if `generation` is set."""
-        return BY_GENERATION if self.generation else (self.LEVEL, self.FEATURE)
 
 
 class BeginBackfill(Command, frozen=True, kw_only=True):
@@ -54,7 +48,6 @@ class CancelBackfill(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 1
-    FEATURE = "backfills"
 
     id: str
 

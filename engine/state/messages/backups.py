@@ -11,7 +11,6 @@ from engine.state.messages import Command, Event
 from engine.state.messages.executions import Skip
 from engine.timing.schedule import Span
 
-FEATURE = "online backups"
 LATER_RUN_REASONS = {
     True: ("already ran before the cluster was restored to an earlier time", Reason.USER),
     False: ("had begun but not succeeded when the cluster was restored", Reason.TOO_LATE),
@@ -23,7 +22,6 @@ class NoteBackup(Command, frozen=True, kw_only=True):
     """Record a backup's progress. The stored time of a user's backup request is preserved."""
 
     LEVEL = 3
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     epoch: int
@@ -36,7 +34,6 @@ class AskBackup(Command, frozen=True, kw_only=True):
 
     ABOUT = "backup"
     LEVEL = 3
-    FEATURE = FEATURE
     NEEDS = "admin:cluster"
 
     backup: str
@@ -68,7 +65,6 @@ class SkipLaterRuns(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 6
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     runs: list[tuple[ExecutionId, bool]]

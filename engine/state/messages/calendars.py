@@ -23,7 +23,6 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
 
     ABOUT = "calendar.name"
     LEVEL = 1
-    FEATURE = "calendars"
     IS_TIMED = True
     MOVES_JOBS = True
     NEEDS = "calendar:update"
@@ -34,14 +33,6 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
     superseded: tuple[Skip, ...] = ()
     is_exact: bool = False
     handovers: tuple[tuple[JobId, Handover], ...] = ()
-
-    def required_level(self) -> tuple[int, str]:
-        """Return the log format level that the command's fields need."""
-        if self.calendar.is_demo:
-            return 7, "a calendar of the demo"
-        if self.calendar.namespace:
-            return 6, "a calendar that belongs to a namespace"
-        return (6, "handovers to a calendar") if self.handovers else super().required_level()
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Admit an administrator of the calendar's old and new namespace, and of its jobs'."""
@@ -58,7 +49,6 @@ class DeleteCalendar(Command, frozen=True, kw_only=True):
 
     ABOUT = "name"
     LEVEL = 1
-    FEATURE = "calendars"
     NEEDS = "calendar:delete"
 
     name: str

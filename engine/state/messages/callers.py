@@ -14,7 +14,6 @@ class NoteUses(Command, frozen=True, kw_only=True):
     """Record when API keys were last used. `used` is keyed by each API key's resource key."""
 
     LEVEL = 3
-    FEATURE = "API keys stored in the cluster"
     IS_AUTOMATIC = True
 
     used: dict[str, Instant]
@@ -28,7 +27,6 @@ class EndSession(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "sessions"
 
     session: str
     ends_us: Instant
@@ -55,7 +53,6 @@ class RecordIdentity(Command, frozen=True, kw_only=True):
     """Store a caller's single sign-on binding and groups, if `previous` is still current."""
 
     LEVEL = 4
-    FEATURE = "single sign-on bindings"
     IS_AUTOMATIC = True
 
     name: str

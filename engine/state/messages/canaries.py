@@ -24,7 +24,6 @@ class EndCanary(Command, frozen=True, kw_only=True):
 
     ABOUT = "job_id"
     LEVEL = 3
-    FEATURE = "canaries"
 
     job_id: JobId
     version: int
@@ -46,7 +45,6 @@ class RaiseCanary(Command, frozen=True, kw_only=True):
 
     ABOUT = "job_id"
     LEVEL = 3
-    FEATURE = "canaries"
 
     job_id: JobId
     version: int

@@ -45,7 +45,6 @@ class ReportNodeStart(Command, frozen=True, kw_only=True):
 
     ABOUT = "node"
     LEVEL = 4
-    FEATURE = "the schedule @reboot"
     IS_AUTOMATIC = True
 
     node: str

@@ -11,7 +11,6 @@ class RotateEncryptionKey(Command, frozen=True, kw_only=True):
 
     ABOUT = "key"
     LEVEL = 5
-    FEATURE = "rotating the encryption key"
     NEEDS = "admin:cluster"
 
     key: str
@@ -24,7 +23,6 @@ class ReencryptValues(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 5
-    FEATURE = RotateEncryptionKey.FEATURE
     NEEDS = "admin:cluster"
 
     values: dict[str, str]

@@ -54,7 +54,6 @@ class TakeEvents(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "event triggers"
     IS_AUTOMATIC = True
 
     intakes: tuple[Intake, ...]
@@ -62,9 +61,6 @@ class TakeEvents(Command, frozen=True, kw_only=True):
     left: tuple[LeftEvent, ...] = ()
     known_upto: int = 0
     senders: tuple[str, ...] = ()
-
-    def required_level(self) -> tuple[int, str]:
-        return (5, "senders of events") if self.senders else (self.LEVEL, self.FEATURE)
 
     def sender_of(self, event: TakenEvent) -> str:
         """Return the user or API key that sent an event, or "" if it is not known."""
@@ -78,14 +74,10 @@ class HearJobs(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "event triggers"
     IS_AUTOMATIC = True
 
     upto: int
     behind: tuple[tuple[str, int], ...] = ()
-
-    def required_level(self) -> tuple[int, str]:
-        return (5, "event queues of namespaces") if self.behind else (self.LEVEL, self.FEATURE)
 
 
 class ReadyBatch(NamedTuple):
@@ -108,7 +100,6 @@ class StartBatches(Command, frozen=True, kw_only=True):
     """Start the runs of event batches that are due, as far as their jobs allow."""
 
     LEVEL = 3
-    FEATURE = "event triggers"
     IS_AUTOMATIC = True
 
     epoch: int

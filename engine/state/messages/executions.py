@@ -11,7 +11,6 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
 from engine.guard.delegation import input_needs
 from engine.guard.need import Need, StateLookup, job_of_run, needs_on_job, target_needs
-from engine.model.credentials.references import change_has_escapes
 from engine.model.jobs.job import AfterLastRun, Document, Job
 from engine.model.runs.cause import Cause, cause_of, shortened
 from engine.model.runs.change import job_with_change
@@ -79,22 +78,6 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     was_done: bool = False
     only_if_undone: bool = False
 
-    def required_level(self) -> tuple[int, str]:
-        # The highest level comes first, because the first match is the result.
-        if self.checkpoint and self.checkpoint.marks:
-            return 5, "marking a workflow step as done or skipped"
-        if self.repeats:
-            return 5, "run contexts"
-        if self.checkpoint:
-            return 4, "resuming a fan-out or a sub-workflow"
-        if self.traceparent:
-            return 4, "the trace context of a caller"
-        if self.change and change_has_escapes(self.change):
-            return 4, "literal text that looks like a secret reference"
-        if self.version:
-            return 3, "running a canary version"
-        return (3, "workflow inputs") if self.inputs or self.kept else (0, "")
-
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions to start the run. A replay needs a permission of its own."""
         job = known.job(self.job_id)
@@ -117,7 +100,6 @@ class MarkRunDone(Command, frozen=True, kw_only=True):
 
     ABOUT = "run"
     LEVEL = 5
-    FEATURE = "marking a run as done"
     NEEDS = "execution:replay"
     JOB = "job_id"
 
@@ -239,7 +221,6 @@ class PrepareRuns(Command, frozen=True, kw_only=True):
     """Store what the leader of `epoch` has evaluated for runs, and begin them."""
 
     LEVEL = 5
-    FEATURE = "run contexts"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -281,7 +262,6 @@ class LoseAttempts(Command, frozen=True, kw_only=True):
     """Mark attempts of `epoch` as lost, because their dispatcher will never finish them."""
 
     LEVEL = 2
-    FEATURE = "recovering lost attempts"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -482,7 +462,6 @@ class CountTestRequest(Command, frozen=True, kw_only=True):
     """Count a test request against a namespace's `max_executions_per_minute` quota."""
 
     LEVEL = 4
-    FEATURE = "quotas for test requests"
     IS_AUTOMATIC = True
 
     namespace: str

@@ -7,26 +7,19 @@ from collections.abc import Iterable
 from engine.guard.need import Need, StateLookup
 from engine.model.kinds.experiment import ExperimentSpec
 from engine.model.resource import EXPERIMENT
-from engine.model.trial import Trial, for_older_nodes
+from engine.model.trial import Trial
 from engine.state.messages import Command, Event
-
-FEATURE = "experiments"
 
 
 class NoteTrial(Command, frozen=True, kw_only=True):
     """Record a chaos experiment's progress. Requests that users made meanwhile are preserved."""
 
     LEVEL = 3
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     epoch: int
     experiment: str
     trial: Trial
-
-    def required_level(self) -> tuple[int, str]:
-        is_released = self.trial == for_older_nodes(self.trial)
-        return self.LEVEL if is_released else 4, self.FEATURE
 
 
 class AskTrial(Command, frozen=True, kw_only=True):
@@ -37,7 +30,6 @@ class AskTrial(Command, frozen=True, kw_only=True):
 
     ABOUT = "experiment"
     LEVEL = 3
-    FEATURE = FEATURE
     NEEDS = "experiment:run"
 
     experiment: str = ""

@@ -19,13 +19,6 @@ class RecordFindings(Command, frozen=True, kw_only=True):
 
     findings: tuple[Finding, ...]
 
-    def required_level(self) -> tuple[int, str]:
-        """Return the required log format level, which is higher for metrics and groups."""
-        if any(finding.group for finding in self.findings):
-            return 6, "groups of anomalies"
-        has_metric = any(finding.metric for finding in self.findings)
-        return (6, "anomalies of metrics") if has_metric else (self.LEVEL, self.FEATURE)
-
 
 class ChangeFinding(Command, frozen=True, kw_only=True):
     """Change the state of an anomaly on a user's request, with an optional note."""
@@ -46,7 +39,6 @@ class GiveFeedback(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 4
-    FEATURE = "feedback on anomalies"
 
     id: str
     feedback: Feedback

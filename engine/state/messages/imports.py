@@ -57,9 +57,6 @@ class ImportExecutions(Command, frozen=True, kw_only=True):
     runs: tuple[ImportedRun, ...]
     reports: dict[ExecutionId, AttemptReport] | UnsetType = UNSET
 
-    def required_level(self) -> tuple[int, str]:
-        return (6, "importing the metrics of runs") if self.reports else (self.LEVEL, self.FEATURE)
-
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `execution:create` in the namespace of each imported job."""
         return [
@@ -101,7 +98,6 @@ class ImportWorkflowRuns(Command, frozen=True, kw_only=True):
 
     ABOUT = "label"
     LEVEL = 7
-    FEATURE = "the demo's pipeline"
     NEEDS = "execution:create"
     JOB = "job_id"
 
@@ -131,20 +127,12 @@ class DeleteHistory(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 5
-    FEATURE = "deleting history"
     NEEDS = "admin:cluster"
 
     labels: tuple[str, ...] = ()
     jobs: tuple[JobId, ...] = ()
     namespace: str = ""
     anomalies: tuple[str, ...] = ()
-
-    def required_level(self) -> tuple[int, str]:
-        if self.anomalies:
-            return 7, "deleting the anomalies of an import"
-        return (
-            (6, "deleting one namespace's import") if self.namespace else super().required_level()
-        )
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Let a namespace's administrator undo its imports."""
@@ -159,7 +147,6 @@ class PruneHistory(Command, frozen=True, kw_only=True):
     """Make every node apply its retention now, and shrink its history file."""
 
     LEVEL = 5
-    FEATURE = "pruning the history on request"
     NEEDS = "admin:cluster"
 
 

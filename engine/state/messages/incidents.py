@@ -21,16 +21,11 @@ class RecordIncidents(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "notifications"
     IS_AUTOMATIC = True
 
     epoch: int
     incidents: tuple[Incident, ...]
     alerted_index: int | UnsetType = UNSET
-
-    def required_level(self) -> tuple[int, str]:
-        """Return the required log format level."""
-        return 5 if self.alerted_index else self.LEVEL, self.FEATURE
 
 
 class AnswerIncident(Command, frozen=True, kw_only=True):
@@ -38,7 +33,6 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 3
-    FEATURE = "notifications"
 
     id: str
     is_over: bool = False
@@ -54,7 +48,6 @@ class SnoozeIncident(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 6
-    FEATURE = "snoozing an incident"
 
     id: str
     duration_us: int
@@ -82,7 +75,6 @@ class RecordChannelTest(Command, frozen=True, kw_only=True):
     """Record the result of a channel's test message, unless the channel was edited meanwhile."""
 
     LEVEL = 5
-    FEATURE = "results of channel tests"
     IS_AUTOMATIC = True
 
     channel: str

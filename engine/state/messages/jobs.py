@@ -25,7 +25,7 @@ from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec, SecretHo
 from engine.model.jobs.origin import VersionOrigin
 from engine.model.targets import is_login
 from engine.state.event_documents import EventContext, job_identity
-from engine.state.features import BY_GENERATION, level_needed_by
+from engine.state.features import level_needed_by
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Skip
 
@@ -53,11 +53,6 @@ class NewJob(Record, frozen=True, kw_only=True):
     version: int = 1
 
 
-RESTORED: Final = (7, "restoring a deleted job")
-SECRET_HOLDERS: Final = (6, "a record of who entered a secret")
-REVIEWS: Final = (5, "reviews of job versions")
-SHARED: Final = (3, "jobs that several regions share")
-PING_KEYS: Final = (4, "random ping URLs")
 _PERMISSION_FIELDS: Final = attrgetter(
     *("enabled", "spec.namespace", "spec.tags"),
     *("spec.semaphores", "spec.secrets", "spec.report", "spec.connection", "spec.steps"),
@@ -69,18 +64,6 @@ def _permission_key(job: NewJob) -> object:
     """Return the fields of a new job that determine the permissions needed to create it."""
     target = job.spec.target
     return *_PERMISSION_FIELDS(job), target if job.spec.is_workflow else is_login(target)
-
-
-def _level_of_write(write: NewJob | UpdateJob, *, is_shared: bool) -> tuple[int, str]:
-    """Return the highest log format level that a saved job needs, and the feature that needs it."""
-    features = (
-        (SHARED, is_shared),
-        (RESTORED, isinstance(write, NewJob) and write.version > 1),
-        (PING_KEYS, write.ping_key),
-        (REVIEWS, write.review),
-        (SECRET_HOLDERS, write.secret_holders is not None),
-    )
-    return max([level_needed_by(write.spec), *(level for level, is_used in features if is_used)])
 
 
 class CreateJobs(Command, frozen=True, kw_only=True):
@@ -97,8 +80,7 @@ class CreateJobs(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the highest log format level that the new jobs' fields need."""
-        levels = (_level_of_write(job, is_shared=job.generation != 1) for job in self.jobs)
-        return max(levels, default=(0, ""))
+        return max((level_needed_by(job.spec) for job in self.jobs), default=(0, ""))
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions for each job's namespace and for the resources that it uses.
@@ -165,14 +147,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
-        level = _level_of_write(self, is_shared=bool(self.generation))
-        if self.handover and self.handover.pinned is not None:
-            return max(level, (6, "handovers to a calendar"))
-        if self.canary and self.canary.claim:
-            return max(level, (6, "trials of a claim"))
-        if self.handover or (self.canary and self.canary.trial):
-            return max(level, (5, "trials of another time"))
-        return max(level, (3, "canaries")) if self.canary else level
+        return level_needed_by(self.spec)
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions to edit the job.
@@ -248,12 +223,6 @@ class EnableJob(Command, frozen=True, kw_only=True):
     generation: int = 0
     review: Review | None = None
 
-    def required_level(self) -> tuple[int, str]:
-        """Return the log format level that `review` and `generation` need."""
-        if self.review:
-            return REVIEWS
-        return BY_GENERATION if self.generation else (0, "")
-
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         return approval_needs(known.job(self.id))
 
@@ -263,7 +232,6 @@ class ApproveJob(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 5
-    FEATURE = "reviews of job versions"
 
     id: JobId
     version: int
@@ -277,7 +245,6 @@ class DismissRecommendation(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 5
-    FEATURE = "dismissing recommendations"
 
     id: JobId
     key: str

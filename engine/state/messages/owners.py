@@ -6,13 +6,11 @@ A `key` is a job's id or a resource's key.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from engine.guard.need import Need, StateLookup
 from engine.model.ownership import Ownership
 from engine.state.messages import Command, Event
-
-FEATURE: Final = "resource owners"
 
 
 class Review(NamedTuple):
@@ -27,7 +25,6 @@ class ReviewOwners(Command, frozen=True, kw_only=True):
     """Suspend or resume jobs and resources, and assign owners to those of earlier releases."""
 
     LEVEL = 4
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     epoch: int
@@ -38,7 +35,6 @@ class TransferOwnership(Command, frozen=True, kw_only=True):
     """Transfer jobs and resources to a new owner, and resume them."""
 
     LEVEL = 4
-    FEATURE = FEATURE
 
     keys: tuple[str, ...]
     owner: str

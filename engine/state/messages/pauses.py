@@ -18,15 +18,9 @@ class PauseJobs(Command, frozen=True, kw_only=True):
 
     ABOUT = "pause.scope"
     LEVEL = 1
-    FEATURE = "pauses"
     IS_TIMED = True
 
     pause: Pause
-
-    def required_level(self) -> tuple[int, str]:
-        if self.pause.scope.namespace:
-            return 5, "the pause of a tag in one namespace"
-        return self.LEVEL, self.FEATURE
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `pause:create` in the namespace that the pause applies to."""
@@ -38,7 +32,6 @@ class ResumeJobs(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 1
-    FEATURE = "pauses"
 
     id: str
 

@@ -59,16 +59,9 @@ class RecordPings(Command, frozen=True, kw_only=True):
     """Record heartbeat pings in the order in which they arrived."""
 
     LEVEL = 3
-    FEATURE = "heartbeats"
     IS_AUTOMATIC = True
 
     pings: tuple[Ping, ...]
-
-    def required_level(self) -> tuple[int, str]:
-        if any(ping.report for ping in self.pings):
-            return 6, "metrics of pings"
-        has_senders = any(ping.sent_by for ping in self.pings)
-        return (5, "senders of pings") if has_senders else (self.LEVEL, self.FEATURE)
 
 
 class RunReported(Event, frozen=True, kw_only=True):

@@ -15,12 +15,8 @@ class StartRedrive(Command, frozen=True, kw_only=True):
 
     ABOUT = "redrive.id"
     LEVEL = 3
-    FEATURE = "redrives"
 
     redrive: Redrive
-
-    def required_level(self) -> tuple[int, str]:
-        return (5, "run contexts") if self.redrive.contexts else (self.LEVEL, self.FEATURE)
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require the permission to replay each of the redrive's runs."""
@@ -32,7 +28,6 @@ class BeginRedrive(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 3
-    FEATURE = "redrives"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -45,7 +40,6 @@ class CancelRedrive(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 3
-    FEATURE = "redrives"
 
     id: str
 

@@ -7,14 +7,11 @@ from engine.federation.assignments import Handoff, HandoffChange
 from engine.federation.register import Ballot, Register
 from engine.state.messages import Command, Event
 
-FEATURE = "sharing jobs between regions"
-
 
 class NoteRegister(Command, frozen=True, kw_only=True):
     """Durably record what this region promised or accepted in the consensus between regions."""
 
     LEVEL = 3
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     epoch: int
@@ -25,7 +22,6 @@ class ChangeHandoffs(Command, frozen=True, kw_only=True):
     """Store the assignments of shared jobs, and start or stop running them in this region."""
 
     LEVEL = 4
-    FEATURE = "handoffs between regions"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -37,7 +33,6 @@ class ClearHandoffs(Command, frozen=True, kw_only=True):
     """Delete all assignments, because this cluster no longer hands jobs to other regions."""
 
     LEVEL = 4
-    FEATURE = ChangeHandoffs.FEATURE
     IS_AUTOMATIC = True
 
     epoch: int

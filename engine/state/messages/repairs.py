@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from engine.guard.need import Need, StateLookup, needs_on_job
-from engine.model.runs.repair import Action, Repair, RepairItem
+from engine.model.runs.repair import Repair, RepairItem
 from engine.model.runs.work import WorkRecord
 from engine.state.messages import Command, Event
 
@@ -15,19 +15,9 @@ class StartRepair(Command, frozen=True, kw_only=True):
 
     ABOUT = "repair.id"
     LEVEL = 6
-    FEATURE = "repairs"
 
     repair: Repair
     known: tuple[WorkRecord, ...] = ()
-
-    def required_level(self) -> tuple[int, str]:
-        """Return the log format level that the repair's options need."""
-        items = self.repair.items.values()
-        if any(item.action is Action.MARK_WRONG for item in items):
-            return 7, "marking work as wrong"
-        if self.repair.pace or any(item.turn for item in items):
-            return 7, "the rate and the turns of a repair"
-        return super().required_level()
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         return _permissions(self.repair, known)
@@ -38,7 +28,6 @@ class AdvanceRepair(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 6
-    FEATURE = "repairs"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -50,7 +39,6 @@ class CancelRepair(Command, frozen=True, kw_only=True):
 
     ABOUT = "id"
     LEVEL = 6
-    FEATURE = "repairs"
 
     id: str
 

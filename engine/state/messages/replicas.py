@@ -5,8 +5,6 @@ from __future__ import annotations
 from engine.state.messages import Command, Event
 from engine.state.replicas import ReplicationUpdate
 
-FEATURE = "sharing jobs between regions"
-
 
 class NoteReplicas(Command, frozen=True, kw_only=True):
     """Record which edits each replicated document contains.
@@ -15,7 +13,6 @@ class NoteReplicas(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     epoch: int
@@ -27,7 +24,6 @@ class DecideConflict(Command, frozen=True, kw_only=True):
 
     ABOUT = "conflict"
     LEVEL = 3
-    FEATURE = FEATURE
     NEEDS = "admin:cluster"
 
     conflict: str

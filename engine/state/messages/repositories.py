@@ -7,8 +7,6 @@ from msgspec import field
 from engine.model.repository_sync import RepositorySyncState, SyncedResource
 from engine.state.messages import Command, Event
 
-FEATURE = "Git repositories"
-
 
 class NoteSync(Command, frozen=True, kw_only=True):
     """Record the result of syncing a Git commit.
@@ -20,7 +18,6 @@ class NoteSync(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     epoch: int
@@ -41,7 +38,6 @@ class AskSync(Command, frozen=True, kw_only=True):
 
     ABOUT = "repository"
     LEVEL = 3
-    FEATURE = FEATURE
     NEEDS = "admin:cluster"
 
     repository: str

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import Any
 
 from msgspec import field
 
@@ -18,28 +18,11 @@ from engine.guard.delegation import (
 )
 from engine.guard.escalation import GrantedAccess, access_granted_by, reaches_beyond_namespace
 from engine.guard.need import Need, StateLookup
-from engine.model.incident import AlertKind
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
-from engine.model.kinds.query import is_level_6_chart
-from engine.model.resource import NAMESPACE, Resource, delegated_namespace, key_of
+from engine.model.resource import Resource, delegated_namespace, key_of
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
-
-LEVEL_4_FIELDS: Final = {
-    "backup": ("daily_at",),
-    "connection": ("session_token", "node_identity", "role", "external_id"),
-    "rule": ("remind_every",),
-    "trigger": ("settle",),
-    "user": ("sso_subject", "sso_binding_version"),
-    "vault": ("session_token",),
-}
-"""The fields that nodes below log format level 4 would ignore, by resource kind."""
-LEVEL_6_FIELDS: Final = {
-    "channel": ("subject", "reports_only"),
-    "rule": ("runbook", "incident_per_job"),
-    "schema": ("namespaces",),
-}
 
 
 class Draft(Record, frozen=True, kw_only=True):
@@ -83,7 +66,6 @@ class ApplyResources(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "secrets and other resources"
 
     save: tuple[Draft, ...] = ()
     delete: tuple[str, ...] = ()
@@ -92,60 +74,9 @@ class ApplyResources(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the required log format level. Some fields need a higher one than their kind."""
-        # The highest level comes first, because the first match is the result.
         policies = [draft.body for draft in self.save if draft.kind == "retention"]
         if any("results" in part for body in policies for part in (body, *body.get("rules", ()))):
             return 8, "the retention of results"
-        if any(draft.kind == NAMESPACE and "allowed_machines" in draft.body for draft in self.save):
-            return 7, "the field allowed_machines of a namespace"
-        if any(draft.kind == "repository" and "catalogue" in draft.body for draft in self.save):
-            return 7, "a repository that is a catalogue"
-        if any(draft.kind == "rule" and "attach" in draft.body for draft in self.save):
-            return 7, "the field attach of a rule"
-        reports = (draft.body for draft in self.save if draft.kind == "report")
-        tiles = [part for body in reports for part in body.get("queries", ())]
-        if any("file" in tile for tile in tiles):
-            return 7, "a report that shows a job's file"
-        if any("ignores_period" in tile for tile in tiles):
-            return 7, "a tile that ignores the report's period"
-        if any(tile.get("show") == "number" for tile in tiles):
-            return 7, "a tile that shows a single number"
-        if any(draft.kind == "report" and "period" in draft.body for draft in self.save):
-            return 7, "the field period of a report"
-        groupings = ((tile.get("view") or {}).get("by", "") for tile in tiles)
-        if any(grouping.startswith(("output:", "input:")) for grouping in groupings):
-            return 7, "a chart that groups runs by an output or input"
-        if any({"interval", "top", "scale"}.intersection(tile.get("view") or ()) for tile in tiles):
-            return 7, "the interval, top or scale of a chart"
-        for draft in self.save:
-            if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
-                return 6, f"the field {min(names)} of a {draft.kind}"
-            parts = draft.body.get("queries", ()) if draft.kind == "report" else ()
-            if any({"view", "width", "height"}.intersection(part) for part in parts):
-                return 6, "the tiles of a dashboard"
-            if draft.kind == "query" and is_level_6_chart(draft.body.get("chart") or {}):
-                return 6, "the kind, panels or aggregate of this query's chart"
-        alerts = {
-            on for draft in self.save if draft.kind == "rule" for on in draft.body.get("on", ())
-        }
-        if AlertKind.WARNING in alerts:
-            return 6, "an alert rule for warnings"
-        if alerts & {AlertKind.SUCCEEDED, AlertKind.APPROVAL}:
-            return 5, "an alert rule for successes or approvals"
-        if any(draft.kind == "rule" and "namespaces" in draft.body for draft in self.save):
-            return 5, "an alert rule that is limited to namespaces"
-        if any(draft.previous_version for draft in self.save):
-            return 5, "a resource that replaces a saved query"
-        if self.outdated:
-            return 5, "a name that a deleted user, role, team or key has left in other documents"
-        for draft in self.save:
-            for name in LEVEL_4_FIELDS.get(draft.kind, ()):
-                if name in draft.body or name in draft.sealed:
-                    return 4, f"the field {name} of a {draft.kind}"
-            if draft.kind == "vault" and draft.body.get("auth") == "node":
-                return 4, "a vault that uses the node's cloud identity"
-            if draft.kind == "rule" and AlertKind.EXPERIMENT in draft.body.get("on", ()):
-                return 4, "an alert rule for chaos experiments"
         return self.LEVEL, self.FEATURE
 
     @property

@@ -13,8 +13,6 @@ from engine.guard.need import Need, StateLookup
 from engine.state.messages import Command, Event
 from engine.state.subscriptions import Cursor, DeliveryPosition
 
-FEATURE = "event subscriptions"
-
 
 class PublishedEvent(NamedTuple):
     """An event published to a namespace's subscriptions. `mark` is its fingerprint there."""
@@ -28,7 +26,6 @@ class PublishEvents(Command, frozen=True, kw_only=True):
     """Record events that callers have published, each at most once."""
 
     LEVEL = 3
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     events: tuple[PublishedEvent, ...]
@@ -60,7 +57,6 @@ class MoveSubscriptions(Command, frozen=True, kw_only=True):
     """Record subscriptions' delivery progress and the events whose delivery was abandoned."""
 
     LEVEL = 3
-    FEATURE = FEATURE
     IS_AUTOMATIC = True
 
     epoch: int
@@ -68,9 +64,6 @@ class MoveSubscriptions(Command, frozen=True, kw_only=True):
     undelivered: tuple[Undelivered, ...] = ()
     cursors: dict[str, dict[str, Cursor]] | None = None
     """The cursors of the subscriptions in `moved`, by subscription and range."""
-
-    def required_level(self) -> tuple[int, str]:
-        return 5 if self.cursors else self.LEVEL, self.FEATURE
 
 
 class ResendEvents(Command, frozen=True, kw_only=True):
@@ -81,14 +74,10 @@ class ResendEvents(Command, frozen=True, kw_only=True):
 
     ABOUT = "subscription"
     LEVEL = 3
-    FEATURE = FEATURE
 
     subscription: str
     after: int | None = None
     has_new_keys: bool = False
-
-    def required_level(self) -> tuple[int, str]:
-        return (6, "a resend with new keys") if self.has_new_keys else (self.LEVEL, self.FEATURE)
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `subscription:update` and the permissions to read the subscription's events."""

@@ -17,7 +17,6 @@ class SwitchTarget(Command, frozen=True, kw_only=True):
 
     ABOUT = "target"
     LEVEL = 3
-    FEATURE = "circuit breakers"
     IS_TIMED = True
     NEEDS = "target:update"
 
@@ -45,7 +44,6 @@ class RecordTargets(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "circuit breakers"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -71,7 +69,6 @@ class PutOffAttempts(Command, frozen=True, kw_only=True):
     """Defer attempts that were not sent. They start again once their targets accept requests."""
 
     LEVEL = 3
-    FEATURE = "circuit breakers"
     IS_AUTOMATIC = True
     IS_TIMED = True
 
@@ -83,7 +80,6 @@ class GiveUpRuns(Command, frozen=True, kw_only=True):
     """End the runs that have waited for their targets for the maximum time."""
 
     LEVEL = 3
-    FEATURE = "circuit breakers"
     IS_AUTOMATIC = True
 
     epoch: int

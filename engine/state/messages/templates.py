@@ -31,16 +31,6 @@ class PublishTemplate(Command, frozen=True, kw_only=True):
     in_use: tuple[str, ...] = ()
     is_earlier: bool | UnsetType = UNSET
 
-    def required_level(self) -> tuple[int, str]:
-        """Return the log format level that the command's fields need."""
-        if self.code:
-            return 7, "a template with code"
-        if self.is_earlier:
-            return 7, "a version of a template below its newest one"
-        if self.in_use:
-            return 7, "more than ten versions of a template"
-        return (7, "a template of the demo") if self.is_demo else super().required_level()
-
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `template:create` in the template's namespace, and `command:run` for code."""
         namespace = self.id.partition("/")[0]

@@ -16,7 +16,6 @@ class SetTimeBack(Command, frozen=True, kw_only=True):
 
     LEVEL = 3
     NEEDS = "admin:cluster"
-    FEATURE = "setting the time back"
 
     epoch: int
     to_us: Instant
@@ -41,7 +40,6 @@ class AimJobs(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "setting the time back"
     IS_AUTOMATIC = True
     IS_TIMED = True
 

@@ -27,7 +27,6 @@ class RegisterWorker(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "workers"
     ABOUT = "worker"
 
     worker: str
@@ -39,11 +38,6 @@ class RegisterWorker(Command, frozen=True, kw_only=True):
     others: bool = True
     machine: Machine | UnsetType = UNSET
     holds: tuple[tuple[ExecutionId, int], ...] | UnsetType = UNSET
-
-    def required_level(self) -> tuple[int, str]:
-        if self.holds or (self.machine and self.machine.started_us is not UNSET):
-            return 7, "handing commands over to a worker"
-        return super().required_level()
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require nothing: the API route checks access, and each claim limits the namespaces."""
@@ -59,7 +53,6 @@ class ClaimAttempts(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "workers"
     IS_AUTOMATIC = True
 
     worker: str
@@ -89,7 +82,6 @@ class ReportAttempts(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "asynchronous attempts"
     IS_AUTOMATIC = True
 
     worker: str = ""
@@ -102,7 +94,6 @@ class NoteWorkers(Command, frozen=True, kw_only=True):
     """Record that these workers were recently in contact with the cluster."""
 
     LEVEL = 3
-    FEATURE = "workers"
     IS_AUTOMATIC = True
 
     heard: tuple[str, ...]
@@ -116,7 +107,6 @@ class DismissWorker(Command, frozen=True, kw_only=True):
     """
 
     LEVEL = 3
-    FEATURE = "workers"
     IS_AUTOMATIC = True
 
     worker: str
@@ -129,7 +119,6 @@ class EndLeases(Command, frozen=True, kw_only=True):
     """End the leases of overdue attempts, and of the attempts of unresponsive workers."""
 
     LEVEL = 3
-    FEATURE = "asynchronous attempts"
     IS_AUTOMATIC = True
 
     attempts: tuple[LostAttempt, ...] = ()

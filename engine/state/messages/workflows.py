@@ -61,7 +61,6 @@ class AdvanceWorkflows(Command, frozen=True, kw_only=True):
     """Advance workflow runs by the steps that the leader of `epoch` found ready."""
 
     LEVEL = 3
-    FEATURE = "workflows"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -84,7 +83,6 @@ class AnswerStep(Command, frozen=True, kw_only=True):
 
     ABOUT = "run"
     LEVEL = 3
-    FEATURE = "workflows"
 
     run: ExecutionId
     node: str
@@ -101,7 +99,6 @@ class MarkStep(Command, frozen=True, kw_only=True):
 
     ABOUT = "run"
     LEVEL = 5
-    FEATURE = "marking a workflow step as done or skipped"
 
     job_id: JobId
     run: ExecutionId

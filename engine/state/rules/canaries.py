@@ -17,7 +17,7 @@ from engine.state.messages.canaries import (
     RaiseCanary,
 )
 from engine.state.messages.jobs import JobUpdated
-from engine.state.released.stored_jobs import with_mark_after_rollback
+from engine.state.migrations.stored_jobs import with_mark_after_rollback
 from engine.state.rules.endings import (
     backfill_cancellation,
     prune_former_versions,

@@ -16,7 +16,7 @@ from engine.state.messages.jobs import (
     SecretHoldersChanged,
     UpdateJob,
 )
-from engine.state.released.stored_jobs import with_mark_after_edit
+from engine.state.migrations.stored_jobs import with_mark_after_edit
 from engine.state.rules.calendars import record_missed
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,

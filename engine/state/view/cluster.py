@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from engine.core.version import LEVEL, RELEASED_LEVEL
-from engine.state.levels import Rules, rules_at
+from engine.core.version import LEVEL, OLDEST_LEVEL
+from engine.state.levels import LiveRules, rules_at
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.view.position import BaseView
-
-MEMBERSHIP_LEVEL: Final = 5
-"""The level of the first release that can be a member of a cluster with an ID."""
 
 
 class Roster(NamedTuple):
@@ -20,10 +17,12 @@ class Roster(NamedTuple):
     Attributes:
         voters: the Raft addresses of the members that count towards the quorum.
         names: the node IDs of voters and learners by address, once the cluster has an ID.
+        own_address: the Raft address of this node.
     """
 
     voters: Collection[str] = ()
     names: Mapping[str, str] = {}
+    own_address: str = ""
 
 
 class ClusterView(BaseView):
@@ -35,7 +34,7 @@ class ClusterView(BaseView):
 
     def members(self) -> list[NodeRegistered]:
         """Return the registrations of the current members."""
-        voters, names = self.roster
+        voters, names, _ = self.roster
         if names:
             return [node for node in self.nodes() if names.get(node.raft_address) == node.node]
         return [node for node in self.nodes() if not voters or node.raft_address in voters]
@@ -51,7 +50,7 @@ class ClusterView(BaseView):
         """Return the highest log format level that all nodes support."""
         return min(self._levels().values(), default=LEVEL)
 
-    def rules(self) -> Rules:
+    def rules(self) -> LiveRules:
         """Return the rules that all nodes support."""
         return rules_at(self.level())
 
@@ -59,13 +58,24 @@ class ClusterView(BaseView):
         """Return the members that may not support a log format level."""
         return [node for node, supported in self._levels().items() if supported < level]
 
+    @property
+    def is_migrated(self) -> bool:
+        """Whether the log has reached `OLDEST_LEVEL`. Until then, a node must not serve."""
+        return self._state.has_converted_jobs
+
+    @property
+    def awaits_migration(self) -> bool:
+        """Whether the next entry will be the first of its level, and convert the state to that."""
+        return self._state.level < self.level()
+
     def _levels(self) -> dict[str, int]:
         """Return the level of each member, assuming the oldest possible for unregistered ones."""
-        (voters, names), members = self.roster, self.members()
-        unregistered = sorted(set(voters).difference(node.raft_address for node in members))
-        if not unregistered or len(voters) == 1:
-            return {node.node: node.level for node in members}
-        if not names:  # it may have registered under another form of its address
+        (voters, names, own_address), members = self.roster, self.members()
+        registered = {node.raft_address for node in members}
+        unregistered = sorted(set(voters) - registered) if len(voters) > 1 else []
+        if unregistered and not names:  # it may have registered under another form of its address
             members = self.nodes()
-        assumed = dict.fromkeys(unregistered, MEMBERSHIP_LEVEL if names else RELEASED_LEVEL)
-        return {node.node: node.level for node in members} | assumed
+        # A member that registered below the oldest level is refused until it has been upgraded.
+        levels = {node.node: max(node.level, OLDEST_LEVEL) for node in members}
+        own = (node.node for node in members if own_address and node.raft_address == own_address)
+        return levels | dict.fromkeys(own, LEVEL) | dict.fromkeys(unregistered, OLDEST_LEVEL)

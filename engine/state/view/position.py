@@ -65,11 +65,6 @@ class BaseView:
         return self._state.replaced_level
 
     @property
-    def awaits_conversion(self) -> bool:
-        """Whether there are jobs of an earlier release that have not been converted yet."""
-        return bool(self._state.jobs) and not self._state.has_converted_jobs
-
-    @property
     def set_back(self) -> TimeSetBack | None:
         """The latest event that set the log's time back, if any."""
         return self._state.set_back

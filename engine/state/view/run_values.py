@@ -22,8 +22,7 @@ class RunValueView(JobView, ClusterView):
 
     def sealer(self, job_id: JobId) -> Sealer:
         """Return what encrypts and decrypts the values of a job's runs."""
-        can_seal = self.cipher is not None and self.rules().has_run_contexts
-        return Sealer(self.cipher, job_id, can_seal)
+        return Sealer(self.cipher, job_id, self.cipher is not None)
 
     def sensitive_paths(self, job: Job, callers: tuple[JobId, ...] = ()) -> frozenset[Path]:
         """Return the sensitive parts of a job's variables, given the jobs that it now runs."""

@@ -23,7 +23,6 @@ from engine.state.dependencies import runs_to_recheck, upstream_outputs, work_at
 from engine.state.flow_progress import Progress, progress_of
 from engine.state.health import loss_of
 from engine.state.long_waits import long_waits
-from engine.state.released.stored_jobs import with_streams_of_0_1_4
 from engine.state.repair_progress import check_item, next_items
 from engine.state.repeats import is_occupied, outcome_for_backfill, recent_outcome, repair_position
 from engine.state.slots import (
@@ -135,10 +134,7 @@ class RunView(BaseView):
             is_known = execution.job_id in self._state.jobs or (
                 part is not None and part.run in self._state.executions
             )
-            job = self._state.dispatched_version(execution) if is_known else None
-            if job and not self._state.has_converted_jobs and self._state.has_marked_jobs:
-                return with_streams_of_0_1_4(job)  # a node of that release remains
-            return job
+            return self._state.dispatched_version(execution) if is_known else None
 
     def job_of(self, execution: Execution) -> Job | None:
         """Return the job version for a run's next attempt, or None if the run has ended."""

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
+from engine.core.version import LEVEL
 from engine.guard.policy.runs import Denial, RunPolicies
 from engine.model.calendar import Calendar
 from engine.model.jobs.canary import Handover, ScheduleSpan
@@ -17,8 +18,9 @@ from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution
 from engine.model.runs.reason import Obstacle, Reason
-from engine.state.admission import find_obstacle
+from engine.state.admission import find_obstacle, wait_limit_us
 from engine.state.chains import has_earlier_period_open
+from engine.state.levels import rules_at
 from engine.state.messages.executions import Begin, StartExecutions
 from engine.state.pause_index import pauses_for
 from engine.state.view.regions import RegionView
@@ -258,6 +260,10 @@ class ScheduleView(RegionView, RunView):
                 for queue in jobs.values()
             ]
         return self.restrictions(runs, at)
+
+    def wait_limit_us(self, job: Job, run: Execution) -> int | None:
+        """Return how long after its due time a scheduled run may be held or wait for a worker."""
+        return wait_limit_us(job, run, rules_at(LEVEL))
 
     def obstacle(self, run: Execution, at: Instant) -> Obstacle | None:
         """Return what the admission check would hold or refuse a pending run for at a time."""

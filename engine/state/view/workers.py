@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.ids import Instant
+from engine.core.version import LEVEL
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.model.adoption import Adoption
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution
 from engine.state.broadcast import pinned_worker
+from engine.state.levels import rules_at
 from engine.state.machines import adoption_of
 from engine.state.view.position import BaseView
 from engine.state.worker_registry import Worker
@@ -56,6 +58,10 @@ class WorkerView(BaseView):
     def adoption_of(self, job: Job) -> Adoption | None:
         """Return the adopted machine whose crontabs have a job's line, or None."""
         return adoption_of(self._state, job)
+
+    def can_take_over(self, worker: Worker, job: Job) -> bool:
+        """Return whether a worker is a reason to take a job's run from an unresponsive one."""
+        return worker.can_take_over(job.spec, rules_at(LEVEL))
 
     def is_bound_to_worker(self, execution: Execution) -> bool:
         """Return whether a run is pinned to one worker, and holds no semaphore to pass on."""

@@ -24,7 +24,7 @@ from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import AlertKind
 from engine.model.ownership import Ownership
 from engine.state.levels import rules_at
-from engine.state.released.stored_jobs import mark_stored_rules
+from engine.state.migrations.stored_jobs import mark_stored_rules
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import scratch_api_node
 from tests.kit.cluster import wait_for

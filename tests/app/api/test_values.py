@@ -13,7 +13,6 @@ import pytest
 from app.config.load import load_config
 from engine.dispatch.commands import Order
 from engine.model.jobs.job import JobSpec, Webhook
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import CreateJobs, NewJob
 from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.commands import ALL, WatchedLog, run
@@ -52,20 +51,11 @@ def assert_text_is_literal(api_node: ApiNode) -> None:
     assert sent.headers == {"Authorization": f"Bearer {SECRET}"}
 
 
-def add_old_node(api_node: ApiNode) -> None:
-    old = RegisterNode(node="n2", raft_address="n2:1", http_address="", version="0.1.0", level=3)
-    api_node.store.apply(old)
-
-
-async def start_by_event(
-    api_node: ApiNode, client: httpx.AsyncClient, *, is_mixed: bool = False
-) -> str:
+async def start_by_event(api_node: ApiNode, client: httpx.AsyncClient) -> str:
     await post_ok(client, "secrets", TOKEN)
     await post_ok(client, "jobs", job("http", **webhook("event.data.t")))
     await post_ok(client, "triggers", {"name": "t", "job": "a", "event_types": ["x"]})
     (event,) = await send(client, {"type": "x", "source": "/s", "data": {"t": REFERENCE}})
-    if is_mixed:
-        add_old_node(api_node)
     start_due_batches(api_node)
     return str(event["results"][0]["execution_id"])
 
@@ -94,32 +84,7 @@ async def test_a_step_input_cannot_name_a_secret(
     assert_text_is_literal(api_node)
 
 
-async def test_a_run_fails_rather_than_reach_an_old_node(
-    api_node: ApiNode, client: httpx.AsyncClient
-) -> None:
-    execution_id = await start_by_event(api_node, client, is_mixed=True)
-    assert api_node.store.view.execution(execution_id) is None
-    assert "upgrade all nodes" in (await client.get(f"/api/v1/executions/{execution_id}")).text
-
-
-async def test_steps_and_manual_runs_fail_rather_than_reach_an_old_node(
-    api_node: ApiNode, client: httpx.AsyncClient
-) -> None:
-    leader = FakeLeader(api_node)
-    execution_id = await start_workflow(client)
-    add_old_node(api_node)
-    leader.finish()
-    assert not leader.called
-    assert "upgrade all nodes" in (await client.get(f"/api/v1/executions/{execution_id}")).text
-    refused = await client.post("/api/v1/jobs/default/a/trigger", json={"inputs": {"t": REFERENCE}})
-    assert refused.status_code == 409
-    await post_ok(client, "jobs/default/a/trigger", {"inputs": {"t": "$5 ${HOME} ${{ x }}"}})
-
-
-@pytest.mark.parametrize("version", ["0.1.0", "0.1.2"])
-async def test_worker_gets_the_literal_value_or_no_order_if_outdated(
-    api_node: ApiNode, client: httpx.AsyncClient, version: str
-) -> None:
+async def test_worker_gets_the_literal_value(api_node: ApiNode, client: httpx.AsyncClient) -> None:
     await post_ok(client, "secrets", TOKEN | {"value": "canary-1"})
     env = {"OWN": REFERENCE, "TEXT": "${{ inputs.t }}"}
     line = 'printf "%s %s " "${#OWN}" "$TEXT"; cat'
@@ -129,15 +94,10 @@ async def test_worker_gets_the_literal_value_or_no_order_if_outdated(
         "id"
     ]
     api_node.begin(execution_id)
-    await client.put(W1, json={"session": "s", "labels": {"host": "db1"}, "version": version})
+    await client.put(W1, json={"session": "s", "labels": {"host": "db1"}})
     orders = (await claim(client))["orders"]
-    if version == "0.1.0":
-        assert not orders
-        response = await client.get(f"/api/v1/executions/{execution_id}")
-        assert "upgrade the worker w1" in response.json()["data"]["error"]
-    else:
-        ran = await run(msgspec.convert(orders[0], Order), ALL, WatchedLog())
-        assert ran.output == f"8 {REFERENCE} {REFERENCE}"
+    ran = await run(msgspec.convert(orders[0], Order), ALL, WatchedLog())
+    assert ran.output == f"8 {REFERENCE} {REFERENCE}"
 
 
 async def test_eventbridge_input_is_delivered_unchanged(tmp_path: Path) -> None:

@@ -21,7 +21,6 @@ from app.writes.refused import Refused
 from app.writes.step_approvals import check_approver
 from engine.core.clock import SystemClock
 from engine.guard.need import Need
-from engine.state.messages.cluster import RegisterNode
 from tests.kit.access import ADMIN, bearer, issue_key
 from tests.kit.api_node import ApiNode, open_api_node
 from tests.kit.provider import Signer
@@ -268,17 +267,6 @@ async def test_bindings_hold_and_users_log_in_while_writes_are_unavailable(
     assert await api.account({"sub": "id-3", "preferred_username": "bob"}) == ("bob", False)
     await api.refusal(IMPOSTOR)
     assert len(proposals) == 1
-
-
-async def test_nothing_is_bound_until_all_nodes_are_upgraded(api: Api) -> None:
-    api.api_node.store.apply(
-        RegisterNode(node="old", raft_address="a:1", http_address="b", version="0.1.0", level=3)
-    )
-    assert await api.account(ANN | {"groups": ["ops"]}) == ("ann", True)
-    assert api.api_node.store.view.identities() == {}
-    user = {"name": "ann", "sso_subject": "id-1"}
-    response = await api.client.post("/api/v1/users", json=user, headers=bearer(ADMIN))
-    assert "must be upgraded first" in response.text
 
 
 async def test_a_groups_overage_is_reported(api: Api) -> None:

@@ -143,7 +143,7 @@ async def test_last_use_of_all_keys_is_one_log_entry_and_no_new_version(pair: Pa
     index = api_node.store.index
     uses = api_node.services.callers.last_use
     for _ in range(2):
-        await uses.flush_uses("chronos-1", api_node.store, lambda: 3)
+        await uses.flush_uses("chronos-1", api_node.store)
     assert api_node.store.index == index + 1
     assert api_node.store.view.last_use("key//b")
     assert api_node.store.view.resource("key//b").version == 1

@@ -7,8 +7,6 @@ from typing import Any
 import pytest
 
 from app.node.dispatch_feed import DispatchFeed
-from engine.core.version import LEVEL
-from engine.dispatch.commands import order_of
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import JobSpec
@@ -53,8 +51,7 @@ class FakeDispatcher:
 class LeaderHarness:
     """A replica and a fake dispatcher whose first log entry claims leadership."""
 
-    def __init__(self, level: int = LEVEL) -> None:
-        self.level = level
+    def __init__(self) -> None:
         self.hands = FakeDispatcher()
         self.replica = Replica(watermark=lambda: 1 << 60, on_gap=lambda _held, _through: None)
         hands: Any = self.hands
@@ -65,7 +62,7 @@ class LeaderHarness:
         self.do(ClaimLeadership(node="n1", nonce="1"))
 
     def do(self, command: Command) -> Committed:
-        entry = Entry(at=100 * SECOND, actor="n1", request_id="", command=command, level=self.level)
+        entry = Entry(at=100 * SECOND, actor="n1", request_id="", command=command)
         self.replica.apply(len(self.heard) + 1, encode(entry))
         return self.heard[-1]
 
@@ -79,16 +76,6 @@ def test_run_replaced_in_the_entry_that_started_it_is_not_sent() -> None:
     begun = led.do(StartExecutions(epoch=1, fires=fires)).result.value
     assert len(begun) == 3
     assert led.hands.sent == begun[2:], "two were replaced by what came after them"
-
-
-@pytest.mark.parametrize(("level", "is_merged"), [(5, True), (6, False), (7, True)])
-def test_a_command_has_the_streams_of_the_oldest_release_in_the_cluster(level, is_merged):
-    led = LeaderHarness(level)
-    job = new_job(next_us=10 * SECOND, **dispatch("command", run="true"))
-    led.do(CreateJobs(jobs=(job,)))
-    fire = Fire("job_backup", 1, 10 * SECOND, 20 * SECOND)
-    led.do(StartExecutions(epoch=1, fires=(fire,)))
-    assert order_of(led.hands.requests[0]).merges_streams is is_merged
 
 
 @pytest.mark.parametrize("has_dependent", [False, True])

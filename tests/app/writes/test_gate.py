@@ -106,7 +106,8 @@ def register(log: LogStore, name: str) -> None:
 async def test_first_write_to_a_new_cluster_waits_for_its_nodes_to_register(monkeypatch) -> None:
     log = store(LogStore)
     register(log, "n1")
-    jobs, document = gate(log, ("n1:7000", "n2:7000")).jobs, JOB | {"concurrency": "queue"}
+    jobs = gate(log, ("n1:7000", "n2:7000")).jobs
+    document = {"name": "a", "schedule": "@daily", "command": "true", "fresh": True}
     monkeypatch.setattr(level, "REGISTRATION_POLL_S", 0)
     with pytest.raises(Refused, match="n2:7000 must join the cluster first"):
         await jobs.create([document], actor="a", request_id="1")

@@ -12,7 +12,6 @@ from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import unsaved_job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
 from engine.model.runs.report import NO_REPORT, AttemptReport, LogSummary
-from engine.state.features import level_needed_by
 
 COMMAND = {"type": "command", "command": {"run": "true"}}
 FILES = {"n": {"pattern": r"files: (\S+)"}}
@@ -103,15 +102,9 @@ def test_an_unusable_metric_is_refused(metrics, reason):
         spec(metrics=metrics)
 
 
-def test_metrics_are_returned_as_written_and_need_level_6():
+def test_metrics_are_returned_as_written():
     metrics = FILES | {"size": "size(response.body)"}
     assert job_document(unsaved_job(spec(metrics=metrics), enabled=True))["metrics"] == metrics
-    step = {"type": "script", "config": {"run": "true"}}
-    for fields in ({"metrics": metrics}, {"success_condition": "metrics.n > 0"}):
-        workflow = {"type": "workflow", "workflow": {"nodes": {"a": step | fields}}}
-        assert (
-            level_needed_by(spec(**fields))[0] == level_needed_by(spec(dispatch=workflow))[0] == 6
-        )
 
 
 def test_goals_share_the_field_with_sources_and_survive_a_round_trip():
@@ -124,7 +117,6 @@ def test_goals_share_the_field_with_sources_and_survive_a_round_trip():
     job = spec(metrics=metrics)
     assert job_document(unsaved_job(job, enabled=True))["metrics"] == metrics
     assert [source.name for source in job.metrics] == ["n", "size"]
-    assert level_needed_by(job)[0] == 7
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from engine.core.version import LEVEL
 from engine.dispatch.watchdog import Watchdog
 from engine.state.messages import Command, Result
 from engine.state.messages.executions import ExecutionEnded
@@ -58,14 +57,12 @@ def log() -> Log:
     return Log().with_jobs(new_job(retry_policy={"max_attempts": 3}))
 
 
-def run_checks(
-    log: Log, hands: list[HeldAttempts], level: int = LEVEL, moves: bool = True
-) -> LogStore:
+def run_checks(log: Log, hands: list[HeldAttempts], moves: bool = True) -> LogStore:
     """Run one watchdog check for each set of held attempts."""
     store = LogStore(log)
     now = HeldAttempts()
     # fakes both holders
-    dog = Watchdog("n1", store, now, now, lambda: level)  # type: ignore[arg-type]
+    dog = Watchdog("n1", store, now, now)  # type: ignore[arg-type]
 
     async def run() -> None:
         for held in hands:
@@ -100,8 +97,3 @@ def test_nothing_is_marked_lost_while_the_worker_is_stalled(log: Log) -> None:
     assert not run_checks(
         log, [HeldAttempts(), HeldAttempts(), HeldAttempts()], moves=False
     ).proposed
-
-
-def test_nothing_is_proposed_at_an_older_log_format_level(log: Log) -> None:
-    fire(log, lead(log))
-    assert not run_checks(log, [HeldAttempts(), HeldAttempts()], level=1).proposed

@@ -17,9 +17,6 @@ from engine.model.expressions.expression import (
     json_pieces_of,
     url_pieces_of,
 )
-from engine.model.jobs.document import parse_job
-from engine.model.workflows.workflow_document import as_job
-from engine.state.features import level_needed_by
 
 CONTEXT = {
     "inputs": {"day": "2026-01-31", "n": 3, "list": [1, 2]},
@@ -95,12 +92,6 @@ def test_the_values_of_a_step_are_limited_together(item, set_limit):
     set_limit("EXPRESSION_RESULTS", 1_000)
     with Work("a"), pytest.raises(ExpressionError, match="all values of a step"):
         interpolate("${{ item }}" * 11, {"item": item})
-
-
-def test_a_fan_out_expression_that_older_nodes_cannot_load_needs_level_5():
-    step = {"type": "http", "config": {"url": "http://h/"}, "each": str([*range(300)])}
-    spec, _ = parse_job(as_job({"name": "a", "nodes": {"a": step}}))
-    assert level_needed_by(spec)[0] == 5
 
 
 def test_a_large_value_is_passed_on_whole():

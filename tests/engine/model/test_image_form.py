@@ -11,7 +11,6 @@ from engine.model.jobs.job import unsaved_job
 from engine.model.validation.request_checks import check_request
 from engine.model.workflows.workflow import step_job
 from engine.model.workflows.workflow_document import as_job
-from engine.state.features import level_needed_by
 
 CODE = {"digest": "0" * 64}
 JOB = {"name": "a", "schedule": "@daily", "code": CODE, "command": "make > out", "image": "gcc"}
@@ -47,13 +46,11 @@ def test_the_limits_of_a_command_become_those_of_its_pod():
 
 
 @pytest.mark.parametrize("engine", ["container", "kubernetes"])
-def test_only_a_job_with_run_needs_the_new_log_level(engine):
+def test_a_document_omits_run_unless_it_is_set(engine):
     def parsed(**options):
         dispatch = {"type": engine, engine: {"connection": "prod", "image": "gcc", **options}}
         return parse_job({"name": "a", "schedule": "@daily", "dispatch": dispatch})[0]
 
-    assert level_needed_by(parsed(run="make"))[0] == 7
-    assert level_needed_by(parsed())[0] < 7
     assert "run" not in job_document(unsaved_job(parsed()))["dispatch"][engine]
 
 

@@ -8,7 +8,6 @@ import pytest
 
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import Defaults, job_document, parse_job
-from engine.state.features import level_needed_by
 from tests.kit.jobs import known
 
 KINDS = Defaults(report_kinds=("failures", "weekly"))
@@ -28,7 +27,6 @@ def test_a_report_job_round_trips(span: str) -> None:
     spec, _ = parse_job(written, defaults=KINDS)
     assert spec.protocol == "report"
     assert (spec.url, spec.method) == ("report:weekly", "WRITE")
-    assert (level_needed_by(spec)[0] == 6) == (span == "previous-month")
     job = known("job_1", spec)
     serialized = job_document(job)
     assert "webhook" not in serialized

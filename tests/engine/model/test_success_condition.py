@@ -8,7 +8,6 @@ from engine.model.jobs.success_condition import condition_error
 from engine.model.runs.execution import WholeResponse
 from engine.model.runs.report import AttemptReport
 from engine.model.workflows.step_output import TOO_LARGE
-from engine.state.features import level_needed_by
 
 HTTP = {"url": "http://127.0.0.1:9/"}
 
@@ -52,12 +51,6 @@ def test_an_unusable_condition_is_refused(arguments, reason):
 def test_evaluation(condition, response, reason):
     error = condition_error(spec(condition), 200, WholeResponse(**response))
     assert reason in error if reason else not error
-
-
-def test_a_condition_needs_level_5():
-    step = {"type": "http", "config": HTTP, "success_condition": "true"}
-    for job in (spec("true"), spec("", "workflow", {"nodes": {"a": step}})):
-        assert level_needed_by(job)[0] == 5
 
 
 @pytest.mark.parametrize(

@@ -5,17 +5,14 @@ from __future__ import annotations
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.state.features import level_needed_by
 from tests.kit.jobs import SECOND, spec
 
 COMMAND = {"webhook": None, "dispatch": {"type": "command", "command": {"run": "sleep 360"}}}
 
 
-def test_a_command_may_run_for_days_once_all_nodes_are_upgraded() -> None:
+def test_a_command_may_run_for_days() -> None:
     command = spec(timeout="36h", **COMMAND)
     assert command.timeout_us == 36 * 3600 * SECOND
-    assert level_needed_by(command) == (4, "a timeout of more than 24 hours")
-    assert level_needed_by(spec(timeout="24h", **COMMAND))[0] == 3
 
 
 def test_an_http_call_is_limited_to_a_day() -> None:

@@ -2,7 +2,6 @@
 
 import pytest
 
-from engine.core.version import LEVEL
 from engine.scheduler import agenda as agenda_module
 from engine.scheduler.advance_plans import AHEAD_US
 from engine.scheduler.agenda import POLICY_CHECK_BUSY_PAUSE_US, POLICY_CHECK_PAUSE_US, Agenda
@@ -19,7 +18,7 @@ from tests.kit.jobs import SECOND
 @pytest.fixture
 def agenda(leader):
     regions = RegionRouter(leader.view, leader, lambda: None)
-    agenda = Agenda(leader.view, leader, level=lambda: LEVEL, on_planned=list, regions=regions)
+    agenda = Agenda(leader.view, leader, on_planned=list, regions=regions)
     agenda.begin(leader.view.epoch)
     agenda.check_clock()
     leader.subscribe(lambda entry: entry.events and agenda.on_committed(entry))

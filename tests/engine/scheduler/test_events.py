@@ -1,18 +1,15 @@
 """Tests for the leader task that starts the runs of event batches."""
 
-import json
-
 import pytest
 
 from engine.core.errors import NotReady
 from engine.scheduler import events
 from engine.scheduler.events import DueBatches, EventRuns, prepare_batches
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.events import ReadyBatch, StartBatches
 from engine.state.messages.executions import CancelExecution
 from engine.state.messages.jobs import DeleteJob
 from engine.state.rules.registry import DECIDES
-from tests.engine.state.machine import HEARTBEAT, HTTP, MINUTE, NOW
+from tests.engine.state.machine import HEARTBEAT, MINUTE, NOW
 from tests.kit.jobs import SECOND
 
 TEMPLATED = {"webhook": {"url": "http://127.0.0.1:9/", "body": "${{ event.x }}"}}
@@ -30,7 +27,7 @@ def startable(leader, due=None):
 
 
 def prepared(leader):
-    return prepare_batches(leader.view, due_batches(leader).pop_startable(leader.now), leader.now)
+    return prepare_batches(leader.view, due_batches(leader).pop_startable(leader.now))
 
 
 def start_task(leader):
@@ -104,33 +101,16 @@ def test_batches_are_split_between_the_versions_of_a_canary(leader):
     assert leader.view.canary("job_a").runs == 6
 
 
-def test_a_batch_is_prepared_for_the_kind_of_its_job_during_an_upgrade(leader):
-    leader.ok(RegisterNode(node="n2", raft_address="", http_address="", version="", level=4))
-    leader.add("templated", **TEMPLATED)
+def test_a_batch_fails_only_if_its_job_runs_elsewhere(leader):
     leader.add("external", **HEARTBEAT)
     leader.add("deleted")
     leader.add("plain")
-    leader.workflow({"load": HTTP}, name="flow", inputs={"event": None})
-    for mark, name in enumerate(("templated", "external", "deleted", "flow")):
-        leader.take(mark, name=name, text='{"x": "value"}')
-    leader.take(4, name="plain", text="never parsed")
+    for mark, name in enumerate(("external", "deleted", "plain")):
+        leader.take(mark, name=name, text="never parsed")
     leader.ok(DeleteJob(id="job_deleted"))
-    templated, external, deleted, flow, plain = prepared(leader)
-    assert templated.change.body == "value"
+    external, deleted, plain = prepared(leader)
     assert "runs elsewhere" in external.error
-    assert (deleted, plain) == (ReadyBatch("evt_2", 1), ReadyBatch("evt_4", 1, version=1))
-    assert flow.inputs == {"event": {"x": "value"}}
-
-
-@pytest.mark.parametrize(
-    ("level", "value", "fails"),
-    [(3, "${secret:a}", True), (3, "plain", False), (4, "${secret:a}", False)],
-)
-def test_inputs_that_look_like_secrets_need_level_4(leader, level, value, fails):
-    leader.ok(RegisterNode(node="n1", raft_address="r", http_address="h", version="1", level=level))
-    leader.add(**TEMPLATED)
-    leader.take(1, text=json.dumps({"x": value}))
-    assert ("upgrade all nodes" in prepared(leader)[0].error) == fails
+    assert (deleted, plain) == (ReadyBatch("evt_1", 1), ReadyBatch("evt_2", 1, version=1))
 
 
 def test_the_task_wakes_for_new_batches_ended_runs_and_due_times(leader):
@@ -180,17 +160,6 @@ def test_a_batch_that_does_not_apply_becomes_a_failed_run(leader, injector):
     leader.take(1)
     start_task(leader)
     assert (leader.end("evt_1").status, injector.reported) == ("failed", [("run", "evt_1")])
-
-
-def test_a_policy_can_forbid_the_request_that_an_event_asks_for_during_an_upgrade(leader):
-    leader.ok(RegisterNode(node="n2", raft_address="", http_address="", version="", level=4))
-    leader.add(**TEMPLATED)
-    leader.deny(
-        rules=[{"condition": {"field": "webhook.body", "operator": "not_equals", "value": "drop"}}]
-    )
-    for mark, value in enumerate(("keep", "drop")):
-        leader.take(mark, text=json.dumps({"x": value}))
-    assert ["policy stop" in batch.error for batch in prepared(leader)] == [False, True]
 
 
 def test_a_stopped_task_does_not_use_its_closed_event_loop(leader):

@@ -2,7 +2,6 @@
 
 import pytest
 
-from engine.core.version import LEVEL
 from engine.model.runs.execution import Lease
 from engine.scheduler import leases
 from engine.scheduler.leases import ExternalRuns, LeaseMonitor
@@ -21,7 +20,7 @@ def polls():
 
 @pytest.fixture
 def monitor(leader, polls):
-    return LeaseMonitor("n1", leader, leader, level=lambda: leader.level, poll_targets=polls.append)
+    return LeaseMonitor("n1", leader, leader, poll_targets=polls.append)
 
 
 def lease(leader, name="a", **fields):
@@ -74,7 +73,7 @@ def test_an_external_run_may_take_exactly_its_longest_time(leader, monitor):
 
 def test_no_lease_ends_while_the_log_time_is_far_ahead(leader):
     clock = SetClock()
-    monitor = LeaseMonitor("n1", leader, clock, level=lambda: LEVEL, poll_targets=list)
+    monitor = LeaseMonitor("n1", leader, clock, poll_targets=list)
     leader.join()
     leader.now += MINUTE
     for lead_us, is_lost in ((5 * SECOND + 1, False), (5 * SECOND, True)):
@@ -83,19 +82,15 @@ def test_no_lease_ends_while_the_log_time_is_far_ahead(leader):
         assert leader.view.worker("w1").is_lost == is_lost
 
 
-def test_the_monitor_waits_for_level_3_and_reports_what_it_cannot_end(leader, monitor, injector):
+def test_the_monitor_reports_what_it_cannot_end(leader, monitor, injector):
     leader.add()
     leader.join()
     run = lease(leader, until_us=NOW)
     injector.fail(EVOLVES, WorkerGone, lambda *_: True)
     injector.fail(EVOLVES, AttemptEnded, lambda *_: True)
-    leader.level = 2
     leader.spawn(monitor.run())
     leader.wait(31)
-    assert leader.proposals == []
-    leader.level = 3
-    leader.wait(1)
-    assert injector.reported == [("run", run), ("worker", "w1")]
+    assert set(injector.reported) == {("run", run), ("worker", "w1")}
 
 
 def test_a_broadcast_entry_fails_when_its_worker_does_not_return(leader, monitor):

@@ -24,9 +24,7 @@ class LeaseHarness:
         self.api_node = api_node
         self.ahead_us = 0
         self.asked: list[str] = []
-        self.leases = LeaseMonitor(
-            "n1", api_node.store, self, level=lambda: 3, poll_targets=self.ask
-        )
+        self.leases = LeaseMonitor("n1", api_node.store, self, poll_targets=self.ask)
 
     def now_us(self) -> int:
         return self.api_node.store.now_us()

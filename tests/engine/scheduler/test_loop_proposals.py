@@ -5,7 +5,6 @@ import asyncio
 import pytest
 
 from engine.core.errors import NotReady
-from engine.core.version import LEVEL
 from engine.scheduler import agenda, loop
 from engine.scheduler.loop import Scheduler
 from engine.scheduler.steps_due import DueWorkflowRuns
@@ -24,7 +23,7 @@ FENCED = Rejected(code="NO_LEADER", message="another node leads")
 
 def schedule(leader, **options):
     """Start a scheduler whose tick is too long to hide a missing wake-up."""
-    scheduler = Scheduler("n1", leader, leader, tick_us=HOUR, level=lambda: LEVEL, **options)
+    scheduler = Scheduler("n1", leader, leader, tick_us=HOUR, **options)
     leader.subscribe(scheduler.on_committed)
     leader.ok(HearJobs(upto=1))  # a follower receives entries too
     assert not scheduler.is_claiming

@@ -225,7 +225,7 @@ def test_a_backlog_skips_overlapping_fire_times_once_it_stops_catching_up(
 def test_a_backlog_waits_during_a_pause_and_ends_with_its_policy(leader):
     leader.add(**SERIAL)
     lines = {"job_a": Backlog(NOW, 0, NOW)}
-    assert [decisions(leader, 1, level=level) for level in (2, 3)] == ["run 0", "catch up 0"]
+    assert decisions(leader, 1) == "catch up 0"
     pause = leader.pause(at(1), at(5))
     assert decisions(leader, 1, lines=lines) == "wait until 5"
     leader.ok(ResumeJobs(id=pause))

@@ -9,7 +9,6 @@ from engine.core import limits
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.runs.execution import Status
 from engine.scheduler.queue import DueQueue
-from engine.state.features import level_needed_by
 from engine.state.messages.executions import (
     Begin,
     CancelExecution,
@@ -105,10 +104,6 @@ def test_only_allow_releases_runs_that_are_already_queued() -> None:
         edited = spec("a", concurrency=policy)
         leader.log.ok(UpdateJob(id="job_a", spec=edited, enabled=True, next_us=T + 9 * HOUR))
         assert leader.running() == expected
-
-
-def test_a_queue_needs_all_nodes_upgraded() -> None:
-    assert level_needed_by(spec(concurrency="queue")) == (4, "concurrency: queue")
 
 
 def test_a_long_wait_in_the_queue_is_reported_when_nothing_else_waits():

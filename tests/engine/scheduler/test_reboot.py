@@ -7,7 +7,6 @@ import pytest
 from engine.core.errors import InvalidDocument
 from engine.scheduler.planner import GRACE_US
 from engine.scheduler.queue import DueQueue
-from engine.state.features import level_needed_by
 from engine.state.messages.cluster import ClusterStarted, ReportNodeStart
 from engine.state.messages.executions import CancelExecution, FiresSkipped
 from engine.state.messages.jobs import DisableJob
@@ -105,8 +104,8 @@ def test_a_start_counts_after_the_time_was_set_back():
     assert not log.state.node_starts
 
 
-def test_the_schedule_is_explained_and_needs_upgraded_nodes():
+def test_the_schedule_is_explained_and_takes_no_calendar():
     job = spec(schedule="@Reboot")
-    assert (explain(job.timing), level_needed_by(job)[0]) == ("Each time Chronos starts", 4)
+    assert explain(job.timing) == "Each time Chronos starts"
     with pytest.raises(InvalidDocument, match="cannot be combined with @reboot"):
         spec(schedule="@reboot", calendar="de")

@@ -18,7 +18,6 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
 from engine.model.workflows.step_output import TOO_LARGE, parse_output
 from engine.model.workflows.workflow_document import as_job
 from engine.scheduler import workflows
-from engine.state.features import level_needed_by
 from engine.state.messages.executions import ExecutionAdded, TriggerJob
 from engine.state.messages.jobs import CreateJobs, NewJob
 from tests.kit.engine.scheduler import running_scheduler
@@ -109,11 +108,6 @@ def test_null_and_booleans_reach_sql_parameters():
     assert flows.run().status is Status.SUCCESS
     sent = started_steps(flows)["insert"].change.options["parameters"]
     assert sent == {"note": None, "flag": False, "days": "3", "text": "<>"}
-
-
-def test_a_literal_null_parameter_needs_upgraded_nodes():
-    assert level_needed_by(workflow_spec({"a": sql(note=None)}))[0] == 4
-    assert level_needed_by(workflow_spec({"a": sql(note="text")}))[0] == 3
 
 
 @pytest.mark.parametrize("key", ["customer-1", "${{ inputs.customer }}"])

@@ -39,7 +39,7 @@ def corrector(leader, past):
     leader.now = EPOCH + HOUR
     leader.add(next_us=leader.now)
     leader.now = EPOCH
-    return LogTimeCorrector("n1", leader, leader, past, lambda: leader.level)
+    return LogTimeCorrector("n1", leader, leader, past)
 
 
 def corrects(leader, corrector):
@@ -104,11 +104,9 @@ def test_a_new_leadership_restarts_the_minute(leader, corrector, past):
     assert leader.proposals == []
 
 
-def test_the_task_waits_for_level_3_and_retries_after_an_error(leader, corrector):
-    leader.level, leader.failures = 2, [NotReady("no leader")]
+def test_the_task_retries_after_an_error(leader, corrector):
+    leader.failures = [NotReady("no leader")]
     leader.spawn(corrector.run(1))
-    assert leader.proposals == []
-    leader.level = 3
     leader.wait(1)
     assert leader.view.next_us("job_a") == EPOCH + 10 * SECOND
 

@@ -136,7 +136,6 @@ def test_feedback_survives_a_snapshot_until_the_anomaly_is_reopened() -> None:
     machine = log()
     machine.ok(RecordFindings(findings=(FINDING,)))
     command = GiveFeedback(id=FINDING.id, feedback=Feedback.EXPECTED, repeats=Recurrence.WEEKLY)
-    assert command.required_level()[0] == 4
     machine.ok(command)
     machine.ok(RecordFindings(findings=(replace(FINDING, runs=9),)))
     stored = decode_state(encode_state(machine.state)).findings[FINDING.id]

@@ -4,7 +4,6 @@ import pytest
 
 from engine.core.errors import InvalidDocument
 from engine.model.pause import AUTOMATIC_PAUSE
-from engine.state.features import level_needed_by
 from engine.state.messages.executions import FiresSkipped, RecordExecutions
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.pauses import ResumeJobs
@@ -74,10 +73,6 @@ def test_the_index_of_pauses_is_the_same_after_a_snapshot(machine):
         assert (
             decode_state(encode_state(machine.state)).pauses_by_job == machine.state.pauses_by_job
         )
-
-
-def test_the_field_needs_level_5():
-    assert level_needed_by(spec(pause_after_failures=1))[0] == 5
 
 
 @pytest.mark.parametrize(("count", "fields"), [(-1, {}), ("3", {}), (True, {}), (1, HEARTBEAT)])

@@ -138,7 +138,7 @@ def test_the_leader_discards_the_events_of_a_trigger_that_an_earlier_release_del
     machine.delete("trigger/b/orders")
     due = DueBatches(machine.view)
     due.rebuild()
-    ready = prepare_batches(machine.view, due.pop_startable(machine.now), machine.now)
+    ready = prepare_batches(machine.view, due.pop_startable(machine.now))
     assert (machine.lead(StartBatches, batches=ready), machine.state.batches.waiting) == (0, {})
 
 

@@ -4,7 +4,6 @@ import pytest
 from msgspec import structs
 
 from engine.model.runs.execution import Lease, Status
-from engine.state.features import level_needed_by
 from engine.state.messages.executions import (
     CancelExecution,
     Fire,
@@ -169,7 +168,6 @@ def test_a_command_keeps_its_mutex_during_its_grace_period(is_cancelled):
 def test_another_worker_takes_over_only_after_the_grace_period():
     options = {"run": "true", "labels": {"host": "db1"}, "grace_period": "63s"}
     job = new_job("a", webhook=None, timeout="1s", dispatch={"type": "command", "command": options})
-    assert level_needed_by(job.spec)[0] == 5
     log, epoch = waiting(job)
     run = fire(log, epoch)
     join(log)

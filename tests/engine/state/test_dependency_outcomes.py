@@ -71,7 +71,6 @@ def test_a_backfill_reopens_only_the_failure_of_its_own_fire_time(
     command = StartBackfill(
         backfill=Backfill(id="bf", job_id="job_a", spans=(), total=1, next_us=fire_us), generation=1
     )
-    assert command.required_level()[0] == 2
     machine.ok(command)
     machine.lead(BeginBackfill, id="bf", fires=((fire_us, None),))
     assert status(machine) == expected

@@ -6,7 +6,6 @@ import pytest
 
 from engine.core.errors import Incompatible
 from engine.state.entry import Entry, decode, encode
-from engine.state.features import level_needed_by
 from engine.state.machine import apply
 from engine.state.messages import Origin
 from engine.state.messages.audit import AuditCheck, ReportAuditCheck
@@ -17,19 +16,15 @@ from engine.state.origin import Region
 from engine.state.replicas import ReplicationUpdate
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import (
-    HEARTBEAT,
     HOUR,
-    HTTP,
     NOW,
-    ON_NODE,
     Machine,
-    dispatch,
     job_step,
 )
-from tests.kit.jobs import DAY, SECOND, spec
+from tests.kit.jobs import DAY, SECOND
 
 
-@pytest.mark.parametrize("level", [2, 3, 4])
+@pytest.mark.parametrize("level", [1, 3, 4])
 def test_the_envelope_has_the_level_digest_and_origin_from_level_3_on(level):
     caller = Region.from_name("us", ReplicationUpdate())
     bare = Entry(at=1, actor=caller, request_id="r", command=Barrier(), level=1)
@@ -84,13 +79,12 @@ def test_results_are_remembered_for_a_day_and_up_to_a_limit(machine, monkeypatch
     assert [*machine.state.requests] == ["b", "c"]
 
 
-@pytest.mark.parametrize("level", [1, 4])
-def test_a_snapshot_restores_last_runs_and_the_index_of_steps(machine, level):
+def test_a_snapshot_restores_last_runs_and_the_index_of_steps(machine):
     machine.add()
     machine.workflow({"call": job_step("a")})
     machine.report(machine.fire())
     machine.save("secret/default/s")
-    assert decode_state(encode_state(machine.state, level)) == machine.state
+    assert decode_state(encode_state(machine.state)) == machine.state
 
 
 @pytest.mark.parametrize(("level", "release"), [(3, "0.1.0"), (4, "0.1.2"), (5, "0.1.3")])
@@ -120,7 +114,7 @@ def test_jobs_keep_the_release_of_their_nodes_if_a_peer_never_started(level, rel
     node = {"node": "n1", "raft_address": "", "http_address": "", "version": ""}
     for registered in (level, 6):
         machine.do(RegisterNode(**node, level=registered))
-    follower = decode_state(encode_state(machine.state, 6))
+    follower = decode_state(encode_state(machine.state))
     follower.replaced_level = 0  # as after a snapshot from a node of the earlier release
     known = machine.state.replaced_level
     entry = Entry(at=0, actor="n1", request_id="", command=Barrier(), level=6, replaced_level=known)
@@ -133,57 +127,3 @@ def test_jobs_keep_the_release_of_their_nodes_if_a_peer_never_started(level, rel
 LAMBDA = "arn:aws:lambda:eu-west-1:123456789012:function:f"
 COMMAND_STEP = {"type": "command", "config": {"run": "true", "labels": {"host": "db"}}}
 SQL = {"url": "postgresql://h/db", "statement": "CALL f(:x)"}
-
-
-@pytest.mark.parametrize(
-    ("fields", "level"),
-    [
-        ({"schedule": "@manually"}, 3),
-        ({"schedule": "@reboot"}, 4),
-        ({"schedule": "@daily; 5 * * * *"}, 4),
-        ({"concurrency": "queue"}, 4),
-        ({"webhook": {"url": "http://h/", "accepted": {}}}, 3),
-        (
-            {
-                "webhook": {
-                    "url": "http://h/",
-                    "method": "POST",
-                    "body": "{}",
-                    "cloudevent": {"type": "a"},
-                }
-            },
-            3,
-        ),
-        (ON_NODE | {"timeout": "24h"}, 3),
-        (ON_NODE | {"timeout": "25h"}, 4),
-        (HEARTBEAT, 3),
-        (dispatch("heartbeat", resume_on_ping=True), 4),
-        (dispatch("workflow", nodes={"a": COMMAND_STEP}), 3),
-        (dispatch("workflow", nodes={"a": COMMAND_STEP | {"every_worker": True}}), 4),
-        (dispatch("workflow", nodes={"a": HTTP | {"semaphores": ["db"]}}), 4),
-        (dispatch("workflow", nodes={"a": HTTP}, cleanup_timeout="1m"), 4),
-        (dispatch("sql", **SQL, parameters={"x": "1"}), 3),
-        (dispatch("sql", **SQL, parameters={"x": None}), 4),
-        (dispatch("aws", connection="aws", arn=LAMBDA), 3),
-        (dispatch("aws", connection="aws", arn=LAMBDA, body="[]"), 4),
-        (
-            dispatch(
-                "aws", connection="aws", arn="arn:aws:sns:eu-west-1:123456789012:t", body="[]"
-            ),
-            3,
-        ),
-    ],
-)
-def test_a_job_requires_the_level_of_its_target_and_schedule(fields, level):
-    assert level_needed_by(spec(**fields))[0] == level
-
-
-def test_the_required_level_names_the_webhook_field():
-    assert level_needed_by(spec(webhook={"url": "http://h/", "retry_codes": [418]})) == (
-        3,
-        "webhook.retry_codes of a job",
-    )
-
-
-def test_a_wrapping_range_needs_level_3_only_in_the_aws_dialect():
-    assert level_needed_by(spec(dialect="quartz", schedule="0 0 20-2 ? * *"))[0] == 1

@@ -10,22 +10,18 @@ from engine.model.calendar_document import parse_calendar
 from engine.model.faults import FAULTS
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind, Incident
-from engine.model.jobs.canary import CanaryRule, TrialClaim
 from engine.model.runs.execution import Change, Lease
 from engine.model.saved_query import SavedQuery
-from engine.model.trial import Trial
-from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.event_documents import EventContext, shorten_line
-from engine.state.messages.audit import ErasePerson
 from engine.state.messages.backfills import CancelBackfill
 from engine.state.messages.backups import AskBackup
 from engine.state.messages.calendars import CalendarSaved
 from engine.state.messages.canaries import EndCanary, RaiseCanary
 from engine.state.messages.executions import CancelExecution, TriggerJob
-from engine.state.messages.experiments import AskTrial, NoteTrial
+from engine.state.messages.experiments import AskTrial
 from engine.state.messages.findings import ChangeFinding, RecordFindings
 from engine.state.messages.incidents import AnswerIncident, RecordIncidents
-from engine.state.messages.jobs import CreateJobs, DeleteJob, DisableJob, EnableJob, UpdateJob
+from engine.state.messages.jobs import CreateJobs, DeleteJob, DisableJob, UpdateJob
 from engine.state.messages.models import TrainModels
 from engine.state.messages.owners import TransferOwnership
 from engine.state.messages.pauses import ResumeJobs
@@ -76,50 +72,6 @@ def documents(machine, ended=None):
 def described(machine, ended=None):
     """Return the kind and the text of the latest event that clients receive."""
     return "{kind}: {text}".format_map(documents(machine, ended)[-1])
-
-
-@pytest.mark.parametrize(
-    ("command", "level"),
-    [
-        (trigger(), 0),
-        (trigger(change=Change(body="x")), 0),
-        (trigger(change=ESCAPED), 4),
-        (trigger(inputs={"x": 1}), 3),
-        (trigger(kept={"x": ""}), 3),
-        (trigger(version=2), 3),
-        (trigger(traceparent="00"), 4),
-        (trigger(checkpoint=Checkpoint(run="r", job_id="j")), 4),
-        (create(), 0),
-        (create(generation=2), 3),
-        (create(ping_key="k"), 4),
-        (update(), 0),
-        (update(generation=2), 3),
-        (update(ping_key="k"), 4),
-        (update(canary=CanaryRule(steps=(5,))), 3),
-        (update(canary=CanaryRule(steps=(50,), claim=TrialClaim())), 6),
-        (EnableJob(id="a", next_us=1), 0),
-        (EnableJob(id="a", next_us=1, generation=1), 2),
-        (ErasePerson(name="a"), 3),
-        (ErasePerson(name="a", people=("p",)), 4),
-        (ErasePerson(name="a", records=("r",)), 4),
-        (NoteTrial(epoch=1, experiment="e", trial=Trial()), 3),
-        (save("vault//v"), 3),
-        (save("vault//v", {"auth": "node"}), 4),
-        (save("vault//v", sealed={"session_token": "x"}), 4),
-        (save("rule/n/r"), 3),
-        (save("rule/n/r", {"on": ["experiment"]}), 4),
-        (save("rule/n/r", {"remind_every": "1h"}), 4),
-        (save("rule/n/r", {"runbook": "https://wiki.test", "namespaces": ["n"]}), 6),
-        (save("channel/n/c", {"subject": "{job}"}), 6),
-        (save("channel/n/c", {"reports_only": True}), 6),
-        (save("query/n/q", {"chart": {"kind": "bar", "x": "a"}}), 3),
-        (save("query/n/q", {"chart": {"kind": "bar", "panels": "a"}}), 6),
-        (save("query/n/q", {"chart": {"kind": "histogram"}}), 6),
-        (save("other/n/o", {"auth": "node", "on": ["experiment"]}), 3),
-    ],
-)
-def test_a_command_requires_the_level_of_its_newest_feature(command, level):
-    assert command.required_level()[0] == level
 
 
 @pytest.mark.parametrize(

@@ -71,21 +71,6 @@ def test_both_formats_restore_to_the_same_state() -> None:
     assert second.state_bytes() == first.state_bytes()
 
 
-def test_snapshot_uses_the_old_format_while_a_level_1_node_is_a_member() -> None:
-    jobs = CreateJobs(jobs=(new_job(), new_job("mail", **MAIL)))
-    older = replica(registered("n1", 2), registered("n2", 1), jobs)
-    (line,) = older.snapshot()
-    document = msgspec.json.decode(line)
-    assert document["format"] == document["state"]["format"] == 1
-    assert document["state"]["names"] == {"default/backup": "job_backup", "ops/mail": "job_mail"}
-    assert set(document["state"]["next_us"]) == {"job_backup", "job_mail"}
-    newer = replica()
-    newer.restore([line], 3)
-    assert newer.state_bytes() == older.state_bytes()
-    older.apply(4, encode(Entry(at=4, actor="n2", request_id="", command=registered("n2", 2))))
-    assert len(list(older.snapshot())) == 3
-
-
 def test_state_unknown_to_older_nodes_uses_a_format_that_they_reject() -> None:
     team = Draft(kind="team", namespace="", name="data", body={})
     original, restored = replica(ApplyResources(save=(team,))), replica()

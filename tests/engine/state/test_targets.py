@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 from msgspec import structs
 
-from engine.core.version import LEVEL
 from engine.model.circuit import Circuit
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
 from engine.state.long_waits import long_waits
@@ -40,7 +39,7 @@ def test_a_run_that_was_not_sent_gives_its_semaphore_to_others() -> None:
     queued = log.state.executions[first]
     assert (queued.awaits, queued.waited) == ("", "the semaphore default/db")
     assert log.state.executions[second].status is Status.RUNNING
-    restored = decode_state(encode_state(log.state, LEVEL))
+    restored = decode_state(encode_state(log.state))
     assert restored.executions == log.state.executions
 
 
@@ -85,7 +84,7 @@ def test_a_held_retry_lets_other_jobs_run_and_then_waits_for_its_turn(limit):
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_b", 1), Begin("exe_a", 2))))
     assert (runs["exe_a"].status, runs["exe_b"].status) == ("pending", "running")
     assert [*long_waits(log.state, log.now + 2 * SECOND, SECOND)] == [runs["exe_a"].waits_for]
-    assert decode_state(encode_state(log.state, LEVEL)).executions == runs
+    assert decode_state(encode_state(log.state)).executions == runs
 
     end_attempt(log, "exe_b", AttemptOutcome.SUCCESS)
     assert [run.id for run in startable_queued_runs(log.state, 9)] == ["exe_a"]
@@ -154,7 +153,7 @@ def test_probed_circuit_is_half_open_unless_it_was_opened_manually() -> None:
     log.now += SECOND
     assert log.ok(RecordTargets(epoch=epoch, opened=(tried,))) == 1
     assert log.ok(RecordTargets(epoch=epoch, opened=(tried,))) == 0
-    circuit = decode_state(encode_state(log.state, LEVEL)).circuits["api:80"]
+    circuit = decode_state(encode_state(log.state)).circuits["api:80"]
     assert (circuit.state, circuit.since_us, circuit.reason) == ("half-open", since, opened.reason)
     log.ok(SwitchTarget(target="api:80", is_open=True, reason="", until_us=UNTIL))
     log.ok(RecordTargets(epoch=epoch, opened=(tried,)))

@@ -1,16 +1,13 @@
 """The ledger of work is bounded, takes over from earlier records, and ignores wording."""
 
-import json
-
 import pytest
 
 from engine.model.runs.execution import Trigger
 from engine.model.runs.reason import Reason
-from engine.state.entry import Entry, encode
 from engine.state.health import LOSSES_MAX
 from engine.state.messages.executions import FiresSkipped, Skip, StartExecutions
 from engine.state.messages.jobs import DeleteJob
-from engine.state.released.conversion import convert_records
+from engine.state.migrations.conversion import convert_records
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import NOW, ONCE, Machine
 from tests.kit.jobs import DAY
@@ -91,11 +88,3 @@ def test_the_wording_of_a_skip_decides_nothing(machine, text, code, outcome):
     machine.pause()
     machine.lead(StartExecutions, skips=(Skip("job_a", 1, NOW, NOW, 1, NOW + DAY, text, code),))
     assert machine.events(FiresSkipped)[0].outcome == outcome
-
-
-def test_nodes_of_earlier_releases_get_skips_with_seven_fields():
-    command = StartExecutions(
-        epoch=1, skips=(Skip("job_a", 1, 2, 2, 1, 3, "missed", Reason.TOO_LATE),)
-    )
-    written = json.loads(encode(Entry(at=NOW, actor="", request_id="", command=command, level=5)))
-    assert written["body"]["skips"] == [["job_a", 1, 2, 2, 1, 3, "missed"]]

@@ -3,7 +3,6 @@
 import pytest
 
 from engine.model.runs.execution import Status
-from engine.state.features import level_needed_by
 from engine.state.messages.executions import CancelExecution, LostAttempt, RecoverExecutions
 from engine.state.messages.time import SetTimeBack
 from engine.state.messages.workers import EndLeases
@@ -60,7 +59,6 @@ def advance(flows):
 @pytest.mark.parametrize(("abort", "status"), [(cancel, "cancelled"), (time_out, "failed")])
 def test_cleanup_steps_and_compensations_run_before_an_aborted_run_ends(abort, status):
     flows = waiting_saga(cleanup_timeout="10m")
-    assert level_needed_by(flows.state.jobs["job_nightly"].spec)[0] == 4
     abort(flows)
     flows.take_over()
     flows.finish()

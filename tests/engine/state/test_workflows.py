@@ -367,7 +367,7 @@ def test_run_continues_after_a_snapshot_is_restored():
     flows.begin()
     for _ in range(3):
         flows.step()
-    restored = decode_state(encode_state(flows.state, 3))
+    restored = decode_state(encode_state(flows.state))
     assert restored.flows == flows.state.flows
     assert restored.executions == flows.state.executions
     flows.view.replace_state(restored)

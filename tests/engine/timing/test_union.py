@@ -8,7 +8,6 @@ import pytest
 
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument
-from engine.state.features import level_needed_by
 from engine.timing.clock_changes import next_change
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
@@ -79,7 +78,6 @@ def test_errors_name_the_expression(fields: dict[str, str], message: str) -> Non
         spec(**fields)
 
 
-def test_several_schedules_are_not_moved_and_need_all_nodes_upgraded() -> None:
+def test_several_schedules_are_not_moved() -> None:
     job = spec(schedule="0 1 * * *; @weekly")
     assert (shifted(job.timing, 5), hours_of(job.timing)) == (None, None)
-    assert level_needed_by(job) == (4, "several schedules for one job")

@@ -61,7 +61,6 @@ class AuditedNode:
             tree=self.tree,
             keyring=Keyring(group.folder / "keys"),
             epoch=lambda: self.view.epoch if self.view.leader_node == self.name else 0,
-            level=lambda: group.level,
             node_count=lambda: group.count,
         )
 

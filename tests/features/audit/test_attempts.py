@@ -35,10 +35,10 @@ class Store:
         return counts
 
 
-def make_auditor(level: int = 3) -> tuple[AccessAuditor, Store, Clock]:
+def make_auditor() -> tuple[AccessAuditor, Store, Clock]:
     store, clock = Store(), Clock()
     # partial fakes
-    return AccessAuditor("n1", store, clock, lambda: level), store, clock  # type: ignore[arg-type]
+    return AccessAuditor("n1", store, clock), store, clock  # type: ignore[arg-type]
 
 
 async def test_identical_events_are_counted_and_recorded_hourly() -> None:
@@ -83,13 +83,6 @@ async def test_no_event_is_lost_without_a_leader_or_at_shutdown() -> None:
     assert [(attempt.action, attempt.target, attempt.namespace) for attempt in store.noted] == [
         ("use_secret", "secret/etl/api", "etl")
     ] * 2
-
-
-async def test_nothing_is_proposed_while_older_nodes_are_members() -> None:
-    attempts, store, _ = make_auditor(level=2)
-    attempts.note(AccessEvent("call"))
-    await attempts.flush()
-    assert store.taken() == []
 
 
 @pytest.mark.parametrize("text", ["", "x" * 10_000])

@@ -14,7 +14,6 @@ from engine.logs.store import LogId
 from engine.model.runs.execution import AttemptOutcome
 from engine.model.runs.report import AttemptReport
 from engine.state.messages.audit import Attempt, NoteAttempts
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import TriggerJob
 from tests.features.audit.command_runs import SECRET, Node
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
@@ -195,22 +194,6 @@ async def test_a_caller_who_cannot_read_runs_erases_but_sees_no_output(tmp_path)
         await node.post("audit/redact", {"text": SECRET, "namespaces": ["shop"]}, 403)
         done = await erase(node)
         assert (done["runs"], done["jobs"]) == (1, [])
-
-
-async def test_below_level_7_a_name_is_erased_everywhere_and_new_requests_are_refused(node):
-    run = await node.run(LINE)
-    node.api_node.store.apply(
-        RegisterNode(node="old", raft_address="a:1", http_address="", version="0.1.4", level=6)
-    )
-    for path, body in (
-        ("audit/redact", {"text": SECRET, "runs": [run]}),
-        ("audit/erase", {"person": "max", "runs": [run]}),
-        ("audit/erase", {"person": "max", "dry_run": True}),
-    ):
-        assert "all nodes to be upgraded" in await node.post(path, body, 409)
-    assert await erase(node) is None
-    await LogMaintenance(node.api_node.context).maintain()
-    assert "max" not in node.log(run)
 
 
 async def test_only_chosen_runs_without_a_hold_change(node):

@@ -10,8 +10,6 @@ import pytest
 from app.features.backups.writer import is_snapshot_due
 from engine.model.backup_progress import BackupProgress
 from engine.model.kinds.backup import BackupSpec
-from engine.state.messages.cluster import RegisterNode
-from tests.kit.api_node import ApiNode
 
 NIGHTLY = {"place": "/mnt/backups", "daily_at": "02:30", "timezone": "Europe/Berlin"}
 
@@ -42,13 +40,8 @@ def test_a_backup_without_a_time_of_day_takes_a_snapshot_every_hour() -> None:
     assert is_snapshot_due(spec, progress, instant("01-10T13:00"))
 
 
-async def test_a_time_of_day_must_be_valid_and_known_to_all_nodes(
-    api_node: ApiNode, client: httpx.AsyncClient
-) -> None:
+async def test_a_time_of_day_must_be_valid(client: httpx.AsyncClient) -> None:
     backup = {"name": "night", **NIGHTLY}
     for invalid in ({"daily_at": "25:00"}, {"timezone": "Mars"}, {"every": "6h"}):
         assert (await client.post("/api/v1/backups", json=backup | invalid)).status_code == 400
-    old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
-    for level, status in ((3, 409), (4, 201)):
-        api_node.store.apply(RegisterNode(**old, level=level))
-        assert (await client.post("/api/v1/backups", json=backup)).status_code == status
+    assert (await client.post("/api/v1/backups", json=backup)).status_code == 201

@@ -20,6 +20,7 @@ from app.features.chaos.faults import FaultHooks
 from app.features.chaos.resource_load import StressProcesses
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
 from engine.core.expiring import ExpiringValue
+from engine.core.version import LEVEL
 from engine.model.runs.execution import AttemptOutcome
 from engine.model.runs.reason import Reason
 from engine.scheduler.planner import plan, skip_through
@@ -60,9 +61,9 @@ class Leader:
             self.register(node)
         self.take_over("n1")
 
-    def register(self, node: str, level: int = 4) -> None:
+    def register(self, node: str) -> None:
         addresses = {"raft_address": node, "http_address": f"127.0.0.1:{free_ports(1)[0]}"}
-        self.api_node.store.apply(RegisterNode(node=node, version="", level=level, **addresses))
+        self.api_node.store.apply(RegisterNode(node=node, version="", level=LEVEL, **addresses))
 
     def take_over(self, node: str) -> None:
         self.api_node.store.apply(ClaimLeadership(node=node, nonce=node))
@@ -309,13 +310,6 @@ async def test_an_edit_during_the_fault_gives_no_verdict(leader: Leader) -> None
     await leader.start()
     await leader.call("PUT", PATH, {"name": "e", "fault": "hangs", "duration": "4s"})
     assert (await leader.result())[:2] == ("unknown", "the experiment was edited while it ran")
-
-
-async def test_older_nodes_are_given_a_state_that_they_know(leader: Leader) -> None:
-    await leader.add_job(schedule="@yearly")
-    leader.register("n3", level=3)
-    await leader.start()
-    assert await leader.result(4) == ("stopped", "no run was due during the fault", {})
 
 
 @pytest.mark.parametrize(

@@ -15,8 +15,11 @@ import pytest
 
 from engine.raft.membership import read_membership
 from tests.cluster.job_load import check_nothing_missed, remove_member, start_jobs
-from tests.kit.cluster import PATIENCE_S, Cluster, free_ports, job, target, wait_for
+from tests.kit.cluster import PATIENCE_S, ROOT, Cluster, free_ports, job, target, wait_for
 from tests.kit.cluster_runs import wait_for_refusal
+from tests.kit.releases import check_out
+
+WITHOUT_CLUSTER_IDS = "0.1.2"
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -124,9 +127,10 @@ def test_empty_peers_have_already_formed_their_own_cluster(machines, sink):
     assert job_names(first) == {"j0"}
 
 
-def test_a_single_node_is_upgraded_and_given_two_peers_at_once(machines, sink):
+@pytest.mark.external
+def test_a_single_node_is_upgraded_and_given_two_peers_at_once(machines, sink, tmp_path):
     first = machines.nodes[0]
-    program, first.program = first.program, ("tests.cluster.older_node",)
+    first.source = check_out(WITHOUT_CLUSTER_IDS, tmp_path / "release")
     start_alone(first)
     start_jobs(machines, sink.url, 1)
     wait_for(lambda: first.status()["nodes"][0]["http_address"], what="it has registered")
@@ -135,8 +139,7 @@ def test_a_single_node_is_upgraded_and_given_two_peers_at_once(machines, sink):
     start_alone(first)
     wait_for(lambda: first.status()["nodes"][0]["http_address"], what="it has registered again")
     first.stop()
-    (first.data_dir / "raft/membership.json").unlink()
-    first.program = program
+    first.source = ROOT
     assert first.start().process.wait(PATIENCE_S) == 1
     assert "start it once without the new ones" in first.log()
     start_alone(first)
@@ -304,15 +307,16 @@ def test_a_member_loses_its_disk_and_has_no_peers_in_its_settings(nodes, sink):
     check_keeps_firing(sink)
 
 
-def test_a_member_of_an_older_release_is_upgraded_without_its_peers(machines):
-    program = machines.nodes[0].program
+@pytest.mark.external
+def test_a_member_of_an_older_release_is_upgraded_without_its_peers(machines, tmp_path):
+    source = check_out(WITHOUT_CLUSTER_IDS, tmp_path / "release")
     for node in machines.nodes:
-        node.program = ("tests.cluster.older_node",)
+        node.source = source
     machines.start()
     follower = machines.followers()[0]
     wait_for(lambda: all(node["http_address"] for node in follower.status()["nodes"]))
     machines.stop()
-    alone = replace(follower, program=program, peers=[])
+    alone = replace(follower, source=ROOT, peers=[])
     assert alone.start().process.wait(PATIENCE_S) == 1
     alone.process = None
     assert "start it with its former settings" in alone.log()

@@ -14,8 +14,6 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from engine.core.clock import SECOND_US, SystemClock, to_datetime
-from engine.model.jobs.document import parse_job
-from engine.state.features import level_needed_by
 from tests.kit.access import ADMIN, bearer
 from tests.kit.certificates import Authority
 from tests.kit.cluster import Node, free_ports, wait_for
@@ -263,17 +261,12 @@ def test_names_may_start_with_punctuation(scheduler: Any) -> None:
     scheduler.delete_schedule_group(Name="-group")
 
 
-@pytest.mark.parametrize(("body", "is_new"), [('"ping"', True), ("[1,2]", True), (" {}", False)])
-def test_a_function_takes_any_json_once_all_nodes_are_upgraded(
-    scheduler: Any, body: str, is_new: bool
-) -> None:
+@pytest.mark.parametrize("body", ['"ping"', "[1,2]", " {}"])
+def test_a_function_takes_any_json(scheduler: Any, body: str) -> None:
     arn = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:a"
     create(scheduler, "invoke", Target={"Arn": arn, "RoleArn": ROLE, "Input": body})
     assert scheduler.get_schedule(Name="invoke")["Target"]["Input"] == body
     scheduler.delete_schedule(Name="invoke")
-    dispatch = {"type": "aws", "aws": {"connection": "aws", "arn": arn, "body": body}}
-    spec, _ = parse_job({"name": "invoke", "schedule": "@daily", "dispatch": dispatch})
-    assert (level_needed_by(spec)[0] == 4) is is_new
 
 
 def soon() -> str:

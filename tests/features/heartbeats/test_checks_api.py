@@ -15,7 +15,6 @@ from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.guard.need import target_needs
 from engine.model.jobs.document import parse_job
-from engine.state.features import level_needed_by
 from engine.state.messages.executions import Skip, StartExecutions
 from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.sizes import sampled
@@ -349,10 +348,9 @@ async def test_manual_resume_decides_whether_a_ping_resumes_a_check(
     assert (await read(client, check))["status"] == status
 
 
-def test_resuming_on_a_ping_needs_upgraded_nodes_and_the_permission_to_enable() -> None:
+def test_resuming_on_a_ping_needs_the_permission_to_enable() -> None:
     dispatch = {"type": "heartbeat", "heartbeat": {"resume_on_ping": True}}
     spec, _ = parse_job({"name": "backup", "schedule": "@daily", "dispatch": dispatch})
-    assert level_needed_by(spec)[0] == 4
     assert [need.permission for need in target_needs(spec)] == ["job:enable"]
     assert not list(target_needs(spec, before=spec))
 

@@ -24,16 +24,6 @@ def test_a_reworded_alarm_continues_its_incident_and_another_subject_opens_one()
     assert notify(story, reworded, Alarm(AlarmCode.DISK_SLOW, "flushes take long", "n2")) == OPENED
 
 
-def test_an_incident_from_before_the_upgrade_continues_until_its_alarm_ends(monkeypatch):
-    story = NotifierScenario()
-    with monkeypatch.context() as older:
-        older.setattr(type(story.view), "level", lambda _: 4)
-        assert notify(story, Alarm(AlarmCode.DISK_SLOW, "n1 is slow: 7 s", "n1")) == OPENED
-    assert notify(story, Alarm(AlarmCode.DISK_SLOW, "n1 is slow: 9 s", "n1")) == []
-    assert [incident.key for incident in story.view.incidents()] == ["alarm:n1 is slow:  s"]
-    assert notify(story) == [("ops", "resolved")]
-
-
 def test_a_namespaces_alarm_reaches_its_team_and_the_operators_but_no_other_team():
     story = NotifierScenario()
     for team in ("a", "b"):

@@ -10,7 +10,6 @@ from msgspec import structs
 
 from app.features.notifications.acknowledgement_links import acknowledgement_path
 from engine.model.incident import AffectedJob, NotificationReason
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.incidents import RecordIncidents
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
@@ -135,14 +134,6 @@ async def test_an_on_call_schedule_is_validated_and_usable_in_a_rule(
     for wrong in ({"since": "soon"}, {"turn": "1m"}, {"instead": {"x": "ops"}}, {"channels": []}):
         response = await client.post("/api/v1/rotas", json=rota | {"name": "w"} | wrong)
         assert response.status_code == 400, wrong
-
-
-async def test_reminders_are_refused_until_all_nodes_are_upgraded(api_node, client):
-    rule = {"name": "r", "remind_every": "4h"}
-    old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
-    for level, status in ((3, 409), (4, 201)):
-        api_node.store.apply(RegisterNode(**old, level=level))
-        assert (await client.post("/api/v1/rules", json=rule)).status_code == status
 
 
 async def test_a_team_keeps_its_incident_when_its_jobs_are_deleted_or_moved(tmp_path):

@@ -2,7 +2,6 @@
 
 import pytest
 
-from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import open_api_node
 
@@ -38,8 +37,3 @@ async def test_a_rule_attaches_only_the_files_of_runs_that_its_author_may_read(t
             rule = RULE | {"namespace": "shop", "namespaces": [namespace]}
             response = await client.post("/api/v1/rules", json=rule, headers=key)
             assert response.status_code == status, response.text
-
-
-def test_attachments_wait_until_all_nodes_are_upgraded():
-    draft = Draft(kind="rule", namespace="default", name="a", body=RULE)
-    assert ApplyResources(save=(draft,)).required_level() == (7, "the field attach of a rule")

@@ -9,7 +9,6 @@ from engine.history.queries.recent_failures import PastFailure
 from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.runs.log_text import mask
 from engine.model.runs.report import AttemptReport
-from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.features.notifier import (
     COMMAND,
     OPENED,
@@ -158,8 +157,3 @@ def test_warnings_that_return_at_once_keep_the_incident_open():
     for fields in ({"report": WARNED}, {}, {"report": WARNED}):
         story.run("a", **fields)
     assert settle(story) == OPENED
-
-
-def test_a_rule_for_warnings_needs_log_level_6():
-    draft = Draft(kind="rule", namespace="default", name="r", body={"on": ["warning", "approval"]})
-    assert ApplyResources(save=(draft,)).required_level() == (6, "an alert rule for warnings")

@@ -9,7 +9,6 @@ from engine.state.entry import Entry
 from engine.state.machine import apply
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
 from engine.state.messages.jobs import CreateJobs, NewJob
-from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.faults import EXPERIMENT, report
 from tests.kit.features.notifier import HOUR, OPENED, RESOLVED, STEP, NotifierScenario, settle, tick
@@ -125,8 +124,6 @@ def test_rules_route_and_mute_experiments():
     assert settle(story) == [("lab", "opened")]
     story.attempts("b", 500)
     assert settle(story) == OPENED
-    draft = Draft(kind="rule", namespace="default", name="r", body={"on": ["experiment"]})
-    assert ApplyResources(save=(draft,)).required_level()[0] == 4
 
 
 def test_runs_that_hang_and_are_replaced_belong_to_the_experiment():

@@ -1,9 +1,9 @@
 """Tests that an incident is one cause, and that sharing or snoozing it hides no failure."""
 
-from functools import partial
 from string import ascii_lowercase
 
 import pytest
+from msgspec import UNSET, structs
 
 from app.features.notifications.planning import plan
 from engine.state.messages.incidents import AnswerIncident, SnoozeIncident
@@ -240,11 +240,15 @@ def test_a_cause_that_returns_while_dependents_await_repair_pages_again(chain):
     assert lose_night(chain) == OPENED
 
 
+def plan_without_identities(*args):
+    return [structs.replace(incident, recorded_identity=UNSET) for incident in plan(*args)]
+
+
 def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs(monkeypatch):
     story = NotifierScenario(*"ab", **COMMAND)
     story.define("rule", "default", channels=["ops"])
     with monkeypatch.context() as older:
-        older.setattr(scenarios, "plan", partial(plan, level=6))
+        older.setattr(scenarios, "plan", plan_without_identities)
         fail(story, "a", NO_DATABASE)
         assert settle(story) == OPENED
         deliver(story)
@@ -258,7 +262,7 @@ def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs(monkeypatch):
 def test_an_incident_of_an_earlier_release_continues_however_its_cause_is_worded(monkeypatch):
     story = NotifierScenario("a", **COMMAND)
     with monkeypatch.context() as older:
-        older.setattr(scenarios, "plan", partial(plan, level=6))
+        older.setattr(scenarios, "plan", plan_without_identities)
         fail(story, "a", "did not finish within 1.0 s")
         assert settle(story) == OPENED
         deliver(story)

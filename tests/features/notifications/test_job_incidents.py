@@ -4,11 +4,9 @@ import pytest
 from msgspec import structs
 
 from app.features.notifications.collector import AlertCollector
-from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
-from app.features.notifications.rules import rules_of
+from app.features.notifications.planning import RECURRENCE_WINDOW_US
 from engine.core.alarms import Alarm, AlarmCode
 from engine.history.queries.recent_failures import PastFailure
-from engine.model.incident import NotificationReason
 from engine.model.runs.execution import Status, Trigger
 from engine.model.workflows.workflow_document import as_job
 from engine.state.messages.executions import (
@@ -510,34 +508,6 @@ def test_reminders_repeat_until_the_incident_is_acknowledged():
     story.log.ok(AnswerIncident(id=story.incident.id))
     assert story.round(2 * HOUR) == []
     story.run("a")
-    assert settle(story) == RESOLVED
-
-
-def test_during_an_upgrade_incidents_use_only_what_older_nodes_can_read():
-    story = NotifierScenario(*SIX, "late")
-
-    def old_round():
-        story.log.now += GROUP_WAIT_US
-        story.number, alerts = story.heard.after(story.number, story.log.now)
-        changed = plan(story.view, rules_of(story.view), alerts, story.log.now, level=3)
-        story.log.ok(RecordIncidents(epoch=story.log.state.epoch, incidents=tuple(changed)))
-        return changed
-
-    for name in SIX:
-        story.run(name, 503)
-    assert old_round() + old_round()
-    story.run("late", 503)
-    story.run("a")
-    assert old_round()
-    assert old_round() == []
-    incident = story.incident
-    assert (incident.affected, incident.namespace, incident.is_open) == ({}, "", True)
-    assert [(sent.news, sent.jobs) for sent in incident.messages] == [
-        (NotificationReason.OPENED, ())
-    ]
-    assert settle(story) == []
-    for name in (*SIX, "late"):
-        story.run(name)
     assert settle(story) == RESOLVED
 
 

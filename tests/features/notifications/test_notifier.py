@@ -15,7 +15,6 @@ from app.features.notifications.notifier import Notifier
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.errors import OutcomeUnknown
 from engine.core.supervisor import spawn
-from engine.core.version import LEVEL
 from engine.history.queries.recent_failures import recent_failures
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.cluster import ClaimLeadership
@@ -45,10 +44,10 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
     monkeypatch.setattr(planning, "GROUP_WAIT_US", 0)
     sent, errors = [], [RecursionError()]
 
-    def level():
+    def epoch():
         if sent and errors:
             raise errors.pop()
-        return LEVEL
+        return store.view.epoch
 
     async with open_api_node(tmp_path) as (api_node, client):
         await client.post("/api/v1/channels", json={"name": "ops", "address": "http://127.0.0.1/"})
@@ -58,8 +57,7 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
             "chronos-1",
             store,
             api_node.services.clock,
-            epoch=lambda: store.view.epoch,
-            level=level,
+            epoch=epoch,
             alarms=lambda: [Alarm(AlarmCode.DISK_SLOW, "the disk is slow")],
             send=lambda _incident, message: sent.append(message.id),
         )
@@ -111,7 +109,6 @@ async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monke
             store,
             clock,
             epoch=lambda: store.view.epoch,
-            level=lambda: LEVEL,
             alarms=list,
             send=lambda incident, _message: sent.append(incident),
             past_failures=partial(recent_failures, api_node.history),
@@ -141,7 +138,6 @@ async def test_a_failure_applied_just_after_a_recovery_is_reported():
         SimpleNamespace(view=story.view, propose=propose),
         SimpleNamespace(now_us=lambda: log.now + lead_us),
         epoch=lambda: log.state.epoch,
-        level=lambda: LEVEL,
         alarms=list,
         send=lambda *_: None,
     )
@@ -169,7 +165,6 @@ async def test_a_delayed_resolution_does_not_hide_a_new_failure():
         SimpleNamespace(view=story.view, propose=propose),
         SimpleNamespace(now_us=lambda: log.now + 5 * SECOND * bool(story.view.incidents())),
         epoch=lambda: log.state.epoch,
-        level=lambda: LEVEL,
         alarms=list,
         send=lambda *_: None,
     )
@@ -211,7 +206,6 @@ async def test_a_retried_email_and_a_later_one_are_not_sent_at_the_same_time():
         SimpleNamespace(view=story.view, propose=propose),
         SimpleNamespace(now_us=lambda: log.now),
         epoch=lambda: log.state.epoch,
-        level=lambda: LEVEL,
         alarms=list,
         send=lambda *_: None,
     )

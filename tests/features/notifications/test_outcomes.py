@@ -11,7 +11,6 @@ from engine.core.clock import SystemClock
 from engine.history.queries.recent_failures import recent_failures
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Trigger
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import Fire, MarkRunDone, Skip, StartExecutions
 from engine.state.messages.jobs import DeleteJob, DisableJob
 from engine.state.messages.pauses import ResumeJobs
@@ -51,7 +50,6 @@ class Cluster(Machine):
             SimpleNamespace(view=self.view, propose=propose),
             SimpleNamespace(now_us=lambda: self.now),
             epoch=lambda: self.state.epoch,
-            level=lambda: self.level,
             alarms=list,
             send=lambda *sent: self.messages.append(sent),
             past_failures=partial(recent_failures, self.rows),
@@ -226,19 +224,6 @@ async def test_a_threshold_counts_missed_runs_even_if_a_success_follows_at_once(
         cluster.skip("no room: it would have waited")
     cluster.report(cluster.fire())
     assert await cluster.notified() == [*MISSED, "ops: Resolved: a missed a run"]
-
-
-async def test_during_an_upgrade_only_the_third_skipped_run_is_reported(cluster):
-    cluster.level = 4
-    cluster.ok(RegisterNode(node="n1", raft_address="a", http_address="", version="1", level=4))
-    cluster.add()
-    for expected in ([], [], MISSED):
-        cluster.skip("no room: it would have waited")
-        assert await cluster.notified() == expected
-    (incident,) = cluster.view.incidents()
-    assert (incident.affected["job_a"].name, cluster.view.alerted_index) == ("", 0)
-    cluster.report(cluster.fire())
-    assert await cluster.notified() == ["ops: Resolved: a missed a run"]
 
 
 @pytest.mark.parametrize(

@@ -6,14 +6,11 @@ from typing import Any
 
 import httpx
 import pytest
-from msgspec.structs import replace
 
 from engine.core.clock import rfc3339, to_datetime
-from engine.core.version import LEVEL
 from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.backfills import plan_backfills
 from engine.state.messages import Accepted
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import Fire, Skip, StartExecutions
 from tests.kit.api_node import ApiNode
 
@@ -192,22 +189,6 @@ async def test_a_fire_time_undecided_before_an_edit_is_superseded(
     explanation = await why(client, start // 1_000_000 * 1_000_000 + 5_000_000)
     assert explanation["verdict"] == "superseded"
     assert "version 2 by anonymous came before it was decided" in explanation["words"]
-
-
-async def test_new_features_are_rejected_until_all_nodes_are_upgraded(
-    api_node: ApiNode, client: httpx.AsyncClient
-) -> None:
-    old = RegisterNode(node="n2", raft_address="n2:7000", http_address="", version="0.0.9")
-    api_node.store.apply(old)
-    response = await client.post("/api/v1/pauses", json={"scope": "all"})
-    assert response.status_code == 409
-    assert response.json()["error"]["message"] == "pauses: n2 must be upgraded first"
-    response = await client.post("/api/v1/jobs", json=JOB | {"dst": "skip"})
-    assert response.status_code == 409
-    assert "the field dst of a job" in response.json()["error"]["message"]
-    assert (await client.post("/api/v1/jobs", json=JOB)).status_code == 201
-    api_node.store.apply(replace(old, level=LEVEL))
-    assert (await client.post("/api/v1/pauses", json={"scope": "all"})).status_code == 201
 
 
 async def test_why_explains_skipped_ranges_and_backfilled_fire_times(

@@ -9,7 +9,6 @@ from typing import Any
 import httpx
 
 from engine.core.clock import rfc3339
-from engine.state.messages.cluster import RegisterNode
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.features.policies import JOBS, POLICIES, SECURITY
@@ -68,15 +67,6 @@ async def test_restating_default_values_creates_no_version(client: httpx.AsyncCl
     await client.post(JOBS, json=job())
     for document in (job(timeout="5m", tags={}), job(description="")):
         assert (await client.put(f"{JOBS}/default/a", json=document)).json()["data"]["version"] == 1
-
-
-async def test_explicit_fields_are_not_recorded_while_older_nodes_remain(
-    client: httpx.AsyncClient, api_node: ApiNode
-) -> None:
-    old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
-    api_node.store.apply(RegisterNode(**old, level=2))
-    await client.post(JOBS, json=job(timeout="5m"))
-    assert api_node.store.view.job("default/a").spec.written == ()
 
 
 async def test_a_policy_warning_is_returned_in_a_header(client: httpx.AsyncClient) -> None:

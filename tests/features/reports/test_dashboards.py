@@ -20,7 +20,6 @@ from app.console.widgets.pin import MENU, _pin
 from app.features.reports.downloads import generate_report
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US, SystemClock, rfc3339
 from engine.model.kinds import KINDS
-from engine.state.messages.resources import ApplyResources, Draft
 from pages.sql.sql import REQUEST
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import links, pages_of
@@ -131,20 +130,17 @@ def test_an_invalid_part_is_refused(api, part):
 
 
 @pytest.mark.parametrize(
-    ("part", "level"),
+    "part",
     [
-        ({"query": "q", "show": "number"}, 7),
-        ({"query": "q", "ignores_period": True}, 7),
-        ({"query": "q"}, 3),
-        ({"query": "q", "width": 6}, 6),
-        ({"query": "", "view": {}}, 6),
+        {"query": "q", "show": "number"},
+        {"query": "q", "ignores_period": True},
+        {"query": "q"},
+        {"query": "q", "width": 6},
+        {"query": "", "view": {}},
     ],
 )
-def test_only_tiles_need_upgraded_nodes(part, level):
-    body = KINDS["report"].read({"name": "a", "queries": [part]}).body
-    assert body == {"queries": [part]}
-    draft = Draft(kind="report", namespace="default", name="a", body=body)
-    assert ApplyResources(save=(draft,)).required_level()[0] == level
+def test_a_tile_is_stored_without_defaults(part):
+    assert KINDS["report"].read({"name": "a", "queries": [part]}).body == {"queries": [part]}
 
 
 def pin(pages, report, *, is_number=False, **params):

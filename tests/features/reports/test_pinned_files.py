@@ -2,7 +2,6 @@
 
 import pytest
 
-from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import open_api_node
 
@@ -21,8 +20,3 @@ async def test_a_file_is_looked_up_with_the_readers_permissions(tmp_path):
         for headers, text in (({}, "has no successful run yet"), (team, "There is no job")):
             response = await client.get("/api/v1/reports/shop/board", headers=headers)
             assert text in response.json()["data"]["sections"][0]["prose"][0]
-
-
-def test_a_pinned_file_waits_until_all_nodes_are_upgraded():
-    draft = Draft(kind="report", namespace="default", name="a", body={"queries": PARTS})
-    assert ApplyResources(save=(draft,)).required_level()[0] == 7

@@ -5,7 +5,6 @@ import json
 import pytest
 
 from engine.model.saved_query import SavedQuery
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.queries import SaveQuery
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import open_api_node
@@ -26,17 +25,13 @@ async def edit(client, version, **fields):
     return body["data"]["version"] if body["success"] else body["error"]["code"]
 
 
-@pytest.mark.parametrize("is_upgrading", [False, True])
-async def test_an_earlier_query_continues_its_versions(api_node, client, earlier, is_upgrading):
-    if is_upgrading:
-        addresses = {"raft_address": "127.0.0.1:1", "http_address": "127.0.0.1:2"}
-        api_node.store.apply(RegisterNode(node="old", version="0.1.2", level=4, **addresses))
+async def test_an_earlier_query_continues_its_versions(api_node, client, earlier):
     assert await edit(client, 3, sql="SELECT 3") == 3
     assert await edit(client, 3, sql="SELECT $n", parameters=[{"name": "n", "default": 4}]) == 4
     assert (await client.post(f"{URL}/run", json={})).json()["data"]["rows"] == [[4]]
     assert await edit(client, 1, sql="SELECT 'stale'") == "CONFLICT"
     assert await edit(client, 4, sql="SELECT 5", namespace="web") == 5
-    assert bool(api_node.store.view.saved_query("mine")) == is_upgrading  # what older nodes serve
+    assert not api_node.store.view.saved_query("mine")
 
 
 async def test_an_applied_query_continues_the_versions_of_an_earlier_one(client, earlier):

@@ -20,8 +20,6 @@ from app.features.subscriptions.deliveries import SubscriptionManager
 from engine.core.clock import DAY_US, rfc3339
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
-from engine.state.entry import Entry
-from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import TriggerJob
 from tests.kit.api_node import ApiNode, open_api_node, scratch_api_node
 from tests.kit.event_receiver import EventReceiver
@@ -129,23 +127,16 @@ async def test_data_arrives_unchanged_even_if_it_looks_like_that_of_a_run(progra
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("level", [4, 5])
 async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
-    program: EventReceiver, tmp_path: Path, level: int, monkeypatch: pytest.MonkeyPatch
+    program: EventReceiver, tmp_path: Path
 ) -> None:
-    monkeypatch.setattr("tests.kit.api_node.Entry", partial(Entry, level=level))
     program.answer = lambda _, event: 422 if event["data"] == "bad" else 200
     async with scratch_api_node(tmp_path) as (api_node, client), run_manager(api_node):
-        api_node.store.apply(
-            RegisterNode(node="n", raft_address="n:1", http_address="", version="", level=level)
-        )
-        assert api_node.store.view.level() == level
         await subscribe(client, "crm", program.url, retries=2, secret=KEY)
         await send(client, (1, "good"), (2, "bad"), (3, "fine"))
         await wait_for_events(program, "/crm", 2)
         lost = (await status(client, "crm", lambda data: data["undelivered"]))["undelivered"]
         assert [(item["id"], item["status_code"]) for item in lost] == [("2", 422)]
-        # Below level 5, a resend repeats the events whose delivery is not recorded yet.
         await status(client, "crm", lambda data: data["state"] == "delivered")
         assert all(headers["webhook-signature"].startswith("v1,") for headers in program.headers)
         program.answer = lambda *_: 200

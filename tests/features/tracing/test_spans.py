@@ -335,7 +335,7 @@ async def test_a_trace_links_to_the_span_of_its_caller(api, way):
         due = DueBatches(view)
         due.rebuild()
         now = api_node.store.now_us()
-        batches = prepare_batches(api_node.store.view, due.pop_startable(now), now)
+        batches = prepare_batches(api_node.store.view, due.pop_startable(now))
         api_node.store.apply(StartBatches(epoch=view.epoch, batches=batches))
     else:
         path = "workflows/default/inner" if way == "workflow" else "jobs/default/plain"

@@ -6,7 +6,6 @@ from engine.model.jobs.compact_form import compact_document
 from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
 from engine.model.jobs.job import unsaved_job
 from engine.model.runs.execution import AttemptOutcome
-from engine.state.features import level_needed_by
 
 ALL = {"since": "2027-03-11", "which": "all", "downstream": True}
 SHORT = {"name": "a", "schedule": "@daily", "command": "true"}
@@ -77,7 +76,6 @@ async def test_a_patch_that_writes_the_guarantee_protects_the_job(pipeline):
 def test_both_forms_of_an_export_say_whether_the_owner_asked(written):
     spec, _ = parse_job(SHORT | written)
     assert (spec.guarantee, spec.repeatable) == ("at_most_once", not written)
-    assert level_needed_by(spec)[0] == (6 if written else 7)
     job = unsaved_job(spec)
     full = {name: value for name, value in job_document(job).items() if name not in READ_ONLY}
     assert parse_job(full)[0].repeatable is spec.repeatable

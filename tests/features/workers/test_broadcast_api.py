@@ -5,7 +5,6 @@ import pytest
 from engine.model.jobs.document import parse_job
 from engine.model.workflows.workflow_document import as_job
 from engine.scheduler.leases import GRACE_US, LeaseMonitor
-from engine.state.features import level_needed_by
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import NoteWorkers
 from engine.state.worker_registry import SILENCE_US
@@ -25,7 +24,7 @@ class Cluster(FakeLeader):
         super().__init__(api_node)
         self.client, self.keys, self.run = client, {}, ""
         self.uptime_us = GRACE_US
-        self.leases = LeaseMonitor("n1", api_node.store, self, level=lambda: 4, poll_targets=print)
+        self.leases = LeaseMonitor("n1", api_node.store, self, poll_targets=print)
 
     def now_us(self):
         return self.api_node.store.now_us()
@@ -209,11 +208,10 @@ async def test_invalid_steps_are_rejected(client, fields, reason):
     assert reason in response.text
 
 
-@pytest.mark.parametrize(("is_set", "level"), [(True, 4), (False, 3)])
-def test_older_nodes_never_receive_the_field(is_set, level):
+@pytest.mark.parametrize("is_set", [True, False])
+def test_the_field_is_stored_only_if_it_is_set(is_set):
     nodes = {"rotate": STEP | {"every_worker": is_set}}
     spec, _ = parse_job(as_job({"name": "nightly", "nodes": nodes}))
-    assert level_needed_by(spec)[0] == level
     assert ("every_worker" in spec.target.options["nodes"]["rotate"]) is is_set
 
 

@@ -258,11 +258,6 @@ async def test_an_entry_that_would_be_misread_is_refused(shop: Shop, machine: An
     await shop.call("root", "POST namespaces", 400, name="shop", allowed_machines=[machine])
 
 
-def test_the_list_needs_all_nodes_to_be_upgraded() -> None:
-    draft = Draft(kind="namespace", namespace="", name="shop", body={"allowed_machines": [OWN]})
-    assert ApplyResources(save=(draft,)).required_level()[0] == 7
-
-
 # ---- a team's own workers ------------------------------------------------------------------------
 
 

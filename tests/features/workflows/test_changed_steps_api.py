@@ -7,7 +7,6 @@ import pytest
 from engine.model.jobs.document import parse_job
 from engine.model.workflows.workflow_document import as_job
 from engine.model.workflows.workflow_warnings import workflow_warnings
-from engine.state.features import level_needed_by
 from tests.kit.features.workflows import PATH, Workflows, call, delete_run, response_data
 
 CHAIN = {name: call(name) for name in ("extract", "build", "check")}
@@ -196,7 +195,6 @@ def test_a_script_that_does_not_get_the_workflows_timeout_produces_a_warning(ste
     nodes = {"a": {"type": "script", "config": {"run": "mkdir ${{ run.work_id }}"}, **step}}
     spec, _ = parse_job(as_job({"name": "long", "timeout": "4h", "nodes": nodes}))
     assert [problem.field for problem in workflow_warnings(spec)] == ["nodes.a.timeout"] * is_warned
-    assert level_needed_by(spec) == (6, "run.work_id in an expression")
 
 
 async def test_without_repeat_changed_an_edited_step_is_reused_with_a_warning(workflows, client):

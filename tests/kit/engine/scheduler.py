@@ -8,7 +8,6 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 
 from engine.core.ids import Instant, JobId
-from engine.core.version import LEVEL
 from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
 from engine.model.runs.execution import Status
@@ -41,7 +40,6 @@ class SchedulerHarness:
             self.store,
             self.clock,
             tick_us=1_000,
-            level=lambda: LEVEL,
             on_planned=self.planned.extend,
         )
         self.fired: list[Instant] = []

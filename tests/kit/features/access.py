@@ -76,7 +76,7 @@ class Teams:
     def start_batches(self):
         due, now = DueBatches(self.view), self.api_node.store.now_us()
         due.rebuild()
-        batches = prepare_batches(self.view, due.pop_startable(now + 10**9), now)
+        batches = prepare_batches(self.view, due.pop_startable(now + 10**9))
         self.api_node.store.apply(StartBatches(epoch=self.view.epoch, batches=batches))
         return batches
 

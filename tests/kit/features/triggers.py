@@ -47,7 +47,7 @@ def start_due_batches(api_node: ApiNode) -> None:
     due.rebuild()
     now = api_node.store.now_us()
     api_node.store.apply(
-        StartBatches(epoch=view.epoch, batches=prepare_batches(view, due.pop_startable(now), now))
+        StartBatches(epoch=view.epoch, batches=prepare_batches(view, due.pop_startable(now)))
     )
     api_node.prepare()
 

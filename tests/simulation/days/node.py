@@ -52,9 +52,7 @@ class SteppedNode:
             keyring=PlainKeyring(Path("none")),
         )
         regions = RegionRouter(view, clock, lambda: None)
-        self._agenda = Agenda(
-            view, clock, level=view.level, on_planned=lambda _: None, regions=regions
-        )
+        self._agenda = Agenda(view, clock, on_planned=lambda _: None, regions=regions)
         self._events = 0
         self.apply(ClaimLeadership(node="n1", nonce="n"))
         self._agenda.begin(view.epoch)

@@ -92,20 +92,16 @@ class MixNode(SimNode):
         def epoch() -> int:
             return self.leadership.epoch
 
-        def level() -> int:
-            return view.level()
-
         notifier = Notifier(
             self.id,
             store,
             self.clock,
             epoch=epoch,
-            level=level,
             alarms=lambda: [*wait_alarms(view, self.clock.now_us(), LONG_WAIT_US)],
             send=self._world.deliver,
             past_failures=self._past_failures,
         )
-        guards = TargetCoordinator(self.id, store, self.worker.guards, epoch=epoch, level=level)
+        guards = TargetCoordinator(self.id, store, self.worker.guards, epoch=epoch)
         events = EventRuns(self.id, store, epoch)
         self.replica.subscribe(notifier.on_committed)
         self.replica.subscribe(events.on_committed)

@@ -169,7 +169,7 @@ class Operator(User):
                 by=OPERATOR,
             )
             if letters:
-                plan = plan_redrive(history, letters, blank, has_contexts=True)
+                plan = plan_redrive(history, letters, blank)
                 await gate.proposer.propose(StartRedrive(redrive=plan), OPERATOR, key)
 
         if self._ended_run(lambda run: run.has_failed and not self._is_workflow(run)):

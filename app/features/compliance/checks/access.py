@@ -125,8 +125,6 @@ def _check_versions(services: Services, findings: Findings, accesses: dict[str, 
 
     A version from before reviews were recorded was approved if its job is enabled.
     """
-    if not services.gate.level.rules.has_reviews:
-        findings.failed("Unapproved versions can run until all nodes are upgraded")
     for job in services.view.jobs():
         name = f"{job.namespace}/{job.name}"
         if job.needs_review:

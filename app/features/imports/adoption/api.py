@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, TypeVar
+from typing import TypeVar
 
 import msgspec
 from msgspec import structs
@@ -26,7 +26,7 @@ from app.features.imports.adoption.schemas import (
     MachineReleased,
 )
 from app.features.imports.adoption.sync import CrontabSync
-from app.features.imports.adoption.watching import adoption_alarms, can_watch
+from app.features.imports.adoption.watching import adoption_alarms
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.clock import rfc3339
@@ -39,7 +39,6 @@ from engine.state.worker_registry import Worker
 
 router = ApiRouter(prefix="/api/v1/adoptions", needs="admin:cluster", tags=["imports"])
 T = TypeVar("T")
-_UPGRADE_NODES: Final = "watching a machine's crontabs needs all nodes to be upgraded"
 
 
 class _Adopt(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -105,8 +104,6 @@ async def adopt_machine(
     body, node = await _read(request, _Adopt), node_of(request)
     if not body.root.startswith("/"):
         raise invalid("root", "is not an absolute path", "use /")
-    if not node.gate.level.rules.watches_crontabs:
-        raise Refused("CONFLICT", _UPGRADE_NODES)
     await node.gate.proposer.barrier()
     worker, earlier = _worker_of(node.view, host, body), node.view.adoption(host)
     if earlier and earlier.follows and (earlier.namespace, True) != (body.namespace, body.follow):
@@ -164,9 +161,6 @@ def _worker_of(view: View, host: str, body: _Adopt) -> Worker:
     if len({worker.machine.boot_id for worker in workers if worker.machine}) > 1:
         message = f"the workers of several machines have the label host={host}"
         raise Refused("CONFLICT", f"{message}; give each its own")
-    if outdated := [worker.name for worker in workers if not can_watch(worker)]:
-        message = f"the worker {outdated[0]} is too old to watch crontabs"
-        raise Refused("CONFLICT", f"{message}; upgrade and restart it")
     worker = workers[0]
     # Another root directory, as in a test or a mounted image, may be readable without root.
     if body.root == "/" and worker.machine and worker.machine.users[:1] != ("root",):

@@ -16,15 +16,10 @@ FILE_ALARMS_MAX: Final = 20
 FILES_NAMED: Final = 5
 
 
-def can_watch(worker: Worker) -> bool:
-    """Return whether a worker is of a release that reports crontabs."""
-    return bool(worker.machine) and not worker.version.startswith("0.1.")
-
-
 def watching_worker(view: View, adoption: Adoption) -> Worker | None:
     """Return a machine's worker, unless it is gone or is not the one that was given this task."""
     worker = view.worker(adoption.worker)
-    if worker is None or not can_watch(worker):
+    if worker is None or not worker.machine:
         return None
     is_same = worker.by == adoption.worker_key and f"host={adoption.host}" in worker.labels
     return worker if is_same and adoption.namespace in worker.scope else None

@@ -121,8 +121,6 @@ class ImportOptions:
     scope: Scope = field(default_factory=Scope)
     namespace: str = "default"
     crontab: CrontabOptions = field(default_factory=CrontabOptions)
-    knows_machines: bool = True
-    """Whether all nodes support the fields `as_cron` and `mail_output`."""
     knows_conditions: bool = False
     """Whether lines that may end at a condition get the option `conditional`."""
     follows: bool = False

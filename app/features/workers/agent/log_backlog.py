@@ -9,7 +9,7 @@ from typing import Final
 
 import structlog
 
-from app.features.workers.agent.link import ClusterClient, Denied
+from app.features.workers.agent.link import ClusterClient
 from app.features.workers.exchange import LogUpload, LogUploadResponse
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
@@ -103,8 +103,7 @@ class LogBacklog:
 
     async def _report_dropped(self) -> None:
         report = LogUpload([], self._dropped)
-        with suppress(Denied):  # a node of release 0.1.4 cannot parse it
-            await self._link.call("POST", self._path, report, LogUploadResponse)
+        await self._link.call("POST", self._path, report, LogUploadResponse)
         self._dropped -= report.dropped
 
     async def _upload(self, pieces: list[Piece]) -> list[int]:

@@ -371,19 +371,8 @@ class WorkerProgram:
             await self._deliver()
         settings, holds = self._settings, tuple(self._running)
         request = Register(self._session, dict(settings.labels), VERSION, settings.slots)
-        try:
-            described = structs.replace(request, machine=settings.machine, holds=holds or UNSET)
-            response = await self._link.call("PUT", self._path, described, dict)
-        except Denied as error:
-            if error.field != "body":  # nodes of earlier releases cannot parse these fields
-                raise
-            if holds:
-                log.warning("terminating the commands, because the cluster cannot hand them over")
-                await self._wait_for(self._running.values(), LAST_REQUEST_S)
-                await self._wait_for(self._cancel(self._running.values()))
-                await self._register()
-                return
-            response = await self._link.call("PUT", self._path, request, dict)
+        request = structs.replace(request, machine=settings.machine, holds=holds or UNSET)
+        response = await self._link.call("PUT", self._path, request, dict)
         self._index = max(self._index, response.get("index", 0))
         settings.on_registered()
         log.info("worker registered", worker=settings.name, labels=dict(settings.labels))

@@ -15,7 +15,6 @@ from msgspec import structs
 
 from app.node.dispatch_feed import DispatchFeed
 from engine.core.clock import SystemClock
-from engine.core.version import LEVEL
 from engine.dispatch import worker as worker_module
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.fault_injection import Fault
@@ -127,7 +126,6 @@ class Leader:
             self.store,
             self.worker.guards,
             epoch=lambda: self.view.epoch,
-            level=lambda: LEVEL,
         )
         self.turn()
         wait_for(lambda: self.worker.guards.statuses is not None)
@@ -393,7 +391,7 @@ def test_probes_prefer_jobs_that_have_not_failed(leader: Leader) -> None:
 
     statuses = {DOWN: TargetStatus(State.HALF_OPEN, "", 3, 3, frozenset(), 0)}
     guards: Any = SimpleNamespace(deferred={}, apply_state=lambda *_: None, statuses=statuses)
-    keeper = TargetCoordinator("n1", leader.store, guards, epoch=lambda: epoch, level=lambda: LEVEL)
+    keeper = TargetCoordinator("n1", leader.store, guards, epoch=lambda: epoch)
     asyncio.run(keeper.synchronize(epoch))
     tried = [run for run in runs if not leader.view.execution(run).awaits]
     assert tried == [runs[0], runs[1], runs[5]]

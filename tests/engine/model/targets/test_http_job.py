@@ -3,7 +3,6 @@
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.state.features import level_needed_by
 from tests.kit.jobs import spec
 
 OPTIONS = {
@@ -24,13 +23,6 @@ def job(**options):
 
 def test_the_history_shows_the_path_of_the_submission():
     assert job().url == "https:batch/jobs"
-
-
-def test_a_job_and_a_step_need_the_newest_log_level():
-    config = OPTIONS | {"body": '{"idempotency_token": "{submission_id}"}'}
-    steps = {"nodes": {"train": {"type": "http_job", "config": config}}}
-    workflow = spec("a", webhook=None, dispatch={"type": "workflow", "workflow": steps})
-    assert level_needed_by(job()) == level_needed_by(workflow) == (7, "the protocol http_job")
 
 
 @pytest.mark.parametrize(

@@ -256,8 +256,6 @@ class Converter:
 
     def _cron_fields(self, entry: Entry) -> Document:
         """Return the fields with which a command behaves as under cron, and mails its output."""
-        if not self.options.knows_machines:
-            return {}
         to = self._recipients(entry)
         uses_channel = not (self.options.follows or entry.mails_only_failures)
         mail = {"mail_output": to} if uses_channel and RECIPIENTS.fullmatch(to) else {}

@@ -68,13 +68,6 @@ def convert_stored_jobs(state: State) -> None:
     state.has_converted_jobs = True
 
 
-def with_streams_of_0_1_4(job: Job) -> Job:
-    """Return a job that has not been converted yet, with the streams that it will have then."""
-    if not _has_separate_streams_on_0_1_4(job):
-        return job
-    return structs.replace(job, spec=structs.replace(job.spec, separate_streams=True))
-
-
 def _has_separate_streams_on_0_1_4(job: Job) -> bool:
     """Return whether a job runs a shell command, in a version that release 0.1.4 saved."""
     return job.upgraded_version != job.version and any(part.runs_shell for part in job.spec.parts)
