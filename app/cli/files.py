@@ -71,19 +71,18 @@ def opened(file: Path) -> Iterator[BinaryIO]:
         yield stream
 
 
-def read_text(path: Path, *, bytes_max: int = BYTES_MAX, is_secret: bool = False) -> str:
+def read_text(path: Path, *, bytes_max: int = BYTES_MAX) -> str:
     """Read and decode a text file.
 
     Args:
         path: the file, or `-` for standard input.
         bytes_max: the maximum size of the file.
-        is_secret: whether to keep the file's content out of error messages.
 
     Raises:
         InvalidDocument: the file cannot be read, is too large, or has an unknown encoding.
     """
     data = read_bytes(path, bytes_max)
-    return decode(data, file_display_name(path), encoding(), is_secret=is_secret)
+    return decode(data, file_display_name(path), encoding())
 
 
 def prompt_secret(label: str) -> str:
@@ -94,7 +93,7 @@ def prompt_secret(label: str) -> str:
     """
     if sys.stdin.isatty():
         return str(typer.prompt(label, hide_input=True, confirmation_prompt=True))
-    return read_text(STDIN, is_secret=True).rstrip("\r\n")
+    return read_text(STDIN).rstrip("\r\n")
 
 
 def text_or_file(argument: str) -> str:

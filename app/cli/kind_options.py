@@ -93,7 +93,7 @@ def _is_secret(field: Mapping[str, Any]) -> bool:
 def _value(name: str, field: Mapping[str, Any], value: Any) -> Any:
     if _is_file(field):
         if not value or "contentEncoding" not in field:
-            return value and read_text(Path(value), is_secret=_is_secret(field))
+            return value and read_text(Path(value))
         return b64encode(read_bytes(Path(value))).decode()
     if _is_secret(field):
         return prompt_secret(name.replace("_", " ").capitalize())

@@ -14,7 +14,6 @@ from app.cli.logins import default_url, last_login_url, token_of
 from app.client.errors import ApiError, Unreachable, manual_topic
 from app.client.policy_warnings import collect_warnings, format_warning, take_new_warnings
 from app.config.environment import DEFAULT_NODE_URL, client_environment, has_node_url
-from app.formats.text import NotUnicode
 from engine.core.errors import InvalidDocument, Problem
 
 if TYPE_CHECKING:
@@ -131,10 +130,6 @@ def connected(
     except InvalidDocument as error:
         for problem in error.problems:
             print_notice(str(problem))
-        if isinstance(error, NotUnicode):
-            print_notice(
-                " if the file is in another encoding, name it: chronosctl --encoding cp1252 ..."
-            )
         raise typer.Exit(WRONG_USAGE) from None
     except (ValueError, InvalidURL) as error:
         # The URL or the document is so malformed that no request can be built.

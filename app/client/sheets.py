@@ -16,15 +16,7 @@ from typing import Any, BinaryIO, Final
 from app.formats.csv_rows import LINE_MAX, NAMES, CsvRows, Line
 from app.formats.document import parse
 from app.formats.json_rows import flat, row_of, rows_in
-from app.formats.text import (
-    decode,
-    describe_undecodable_line,
-    encoding_of,
-    is_text,
-    known_encoding,
-    refuse_binary,
-    stream_lines,
-)
+from app.formats.text import decode, encoding_of, stream_lines
 from engine.core.errors import InvalidDocument, Problem
 
 __all__ = ["FORMS", "SAMPLE_LINES", "Line", "Sheet", "form_named", "form_of"]
@@ -67,15 +59,15 @@ class Sheet:
         self._file = file
         head = _head(file)
         self.form = "parquet" if head.startswith(_PARQUET) else form
-        self._encoding = encoding_of(head)
+        self._encoding = encoding_of(head, encoding)
         self._rows: CsvRows | list[Line] | None = None
         if self.form != "parquet":
-            refuse_binary(head, "file")
             if _PAGE.match(head):
                 hint = "download the file itself, or save the table as CSV"
                 raise InvalidDocument([Problem("file", "is a web page or XML", hint)])
-            if encoding and self._encoding == "utf-8":
-                self._encoding = known_encoding(encoding)
+            # A row that cannot be decoded must not stop an import halfway.
+            for _ in self._texts():
+                pass
             self._rows = CsvRows(self._texts, names) if self.form == "csv" else self._whole_json()
         self.columns = self._columns()
         if not self.columns:
@@ -160,19 +152,10 @@ class Sheet:
         ]
 
     def _json_lines(self) -> Iterator[Line]:
-        texts = self._texts()
-        number = 0
-        while True:
-            number += 1
+        for number, text in enumerate(self._texts(), 1):
+            if not text.strip():
+                continue
             try:
-                text = next(texts, "")
-                if not text:
-                    return
-                if not text.strip():
-                    continue
-                if not is_text(text):
-                    yield Line(number, {}, Problem("", *describe_undecodable_line(text)))
-                    continue
                 yield Line(number, row_of(text))
             except (ValueError, RecursionError) as error:
                 is_json = not isinstance(error, json.JSONDecodeError)
@@ -254,10 +237,12 @@ def form_of(name: str, file: BinaryIO | None = None) -> str:
     head = _head(file) if file is not None else b""
     if head.startswith(_PARQUET):
         return "parquet"
-    refuse_binary(head, "file")
     form = _ENDINGS.get(PurePath(name).suffix.lower())
     if form is None:
-        hint = "specify it with --format csv, parquet, jsonl or json"
+        hint = (
+            "unpack an archive first, save a spreadsheet as CSV, "
+            "or specify the format with --format csv, parquet, jsonl or json"
+        )
         raise InvalidDocument(
             [Problem("file", f"cannot detect the format from the file name {name!r}", hint)]
         )

@@ -11,7 +11,6 @@ from __future__ import annotations
 import difflib
 import os
 from collections.abc import Callable, Collection, Iterator, Mapping
-from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any, Final, TypeVar, cast, get_args
@@ -81,7 +80,7 @@ from app.config.values import (
     split_list,
 )
 from app.feature import features
-from app.formats.text import NotUnicode, decode, read_bytes
+from app.formats.text import decode, read_bytes
 from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
 from engine.core.errors import InvalidDocument, Problem
 
@@ -357,11 +356,7 @@ def read_yaml(path: Path) -> dict[str, Any]:
     """
     from app.formats.document import parse  # a node without a file needs no YAML parser
 
-    try:
-        text = decode(read_bytes(path, FILE_BYTES_MAX), str(path))
-    except NotUnicode as error:  # there is no option to specify this file's encoding
-        (problem,) = error.problems
-        raise InvalidDocument([replace(problem, hint="save it as UTF-8")]) from None
+    text = decode(read_bytes(path, FILE_BYTES_MAX), str(path))
     documents = parse(text, str(path), allow_ambiguous=True)  # every setting has a type
     if len(documents) > 1:
         raise InvalidDocument(

@@ -108,7 +108,7 @@ def read_secret(path: Path) -> str:
         ValueError: the file cannot be read or is not text.
     """
     try:
-        text = decode(read_bytes(path, SECRET_BYTES_MAX), str(path), is_secret=True)
+        text = decode(read_bytes(path, SECRET_BYTES_MAX), str(path))
     except InvalidDocument as error:
         problem = error.problems[0]
         raise ValueError(

@@ -12,7 +12,6 @@ from typing import Any, Final
 from app.client.columns import GUESSES
 from app.client.outcomes import plain
 from app.client.titles import split_zone
-from app.formats.text import NotUnicode, describe_undecodable_line, is_text
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
@@ -59,19 +58,12 @@ class CsvRows:
     def __init__(self, lines: Callable[[], Iterator[str]], names: frozenset[str] = NAMES):
         self._lines = lines
         csv.field_size_limit(_CELL_MAX)
-        try:
-            head = list(islice(lines(), _HEAD_LINES))
-        except ValueError as error:
-            hint = "end each row with a line break"
-            raise InvalidDocument([Problem("file", f"a line {error}", hint)]) from None
+        head = list(islice(lines(), _HEAD_LINES))
         self._skips = bool(head) and head[0].strip().lower().startswith("sep=")
         self._heading = _heading(head, names)
         self.delimiter = self._heading.delimiter
         self.columns = [name for name in self._heading.names if name]
         limits.CSV_COLUMNS.check(len(self.columns), "file")
-        for name in self.columns:
-            if not is_text(name):
-                raise NotUnicode([Problem("heading", *describe_undecodable_line(name))])
         twice = sorted(name for name, count in Counter(self.columns).items() if count > 1)
         if twice:
             reason = f"the column {twice[0]!r} appears more than once"
@@ -94,9 +86,6 @@ class CsvRows:
                     number, {}, Problem("", f"is not valid CSV: {error}", "put the cell in quotes")
                 )
                 continue
-            except ValueError as error:
-                yield Line(number, {}, Problem("", str(error), "end each row with a line break"))
-                return
             record += 1
             if record <= self._heading.number + 1 or not any(map(str.strip, cells)):
                 continue
@@ -113,9 +102,6 @@ class CsvRows:
                     "add the missing closing quote",
                 )
             return Line(number, {}, Problem("", reason, hint))
-        for cell in cells:
-            if not is_text(cell):
-                return Line(number, {}, Problem("", *describe_undecodable_line(cell)))
         pairs = zip(names, cells, strict=False)  # any cells beyond the header's columns are empty
         return Line(number, {name: cell for name, cell in pairs if name})
 

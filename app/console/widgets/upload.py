@@ -78,9 +78,9 @@ def encoding_choice(key: str) -> str:
 
 def show_file_problems(error: InvalidDocument) -> None:
     """Show the problems with a file, each with a hint on how to fix it."""
-    lines = [
-        f"- **{plain(problem.field)}**: {plain(problem.reason)}"
-        + (f" ({plain(problem.hint)})" if problem.hint else "")
-        for problem in error.problems
-    ]
+    lines = []
+    for problem in error.problems:
+        line = f"- **{plain(problem.field)}**: {plain(problem.reason)}"
+        hint = problem.hint.partition(" with --")[0]  # the console has no command-line options
+        lines.append(f"{line} ({plain(hint)})" if hint else line)
     st.error("\n".join(lines), icon=":material/error:")

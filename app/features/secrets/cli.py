@@ -74,10 +74,7 @@ def set_secret(
 
     Settings that you omit stay unchanged.
     """
-    if file is None:
-        value = prompt_secret("Value")
-    else:
-        value = read_text(file, is_secret=True).rstrip("\r\n")
+    value = prompt_secret("Value") if file is None else read_text(file).rstrip("\r\n")
     changes: dict[str, Any] = {"value": value}
     changes |= {"description": description} if description else {}
     changes |= {} if host is None else {"hosts": [*filter(None, host)]}

@@ -408,7 +408,7 @@ def _collect_values(
             values |= document
     values |= _pairs(pairs, "--set")
     for name, path in _pairs(files, "--set-file").items():
-        values[name] = read_text(Path(path), is_secret=True).rstrip("\r\n")
+        values[name] = read_text(Path(path)).rstrip("\r\n")
     return values
 
 

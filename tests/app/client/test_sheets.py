@@ -63,13 +63,23 @@ def test_same_row_is_read_from_every_csv_dialect(text: str, encoding: str) -> No
 
 def test_malformed_rows_are_reported_with_their_line() -> None:
     text = f'{HEADING}\n{ROW},more\n{ROW}\nKöln,1,2,ok\n"a,b,c\nd'
-    lines = list(sheet(text.encode("cp1252")).lines())
-    errors = [(line.number, line.fault.reason) for line in lines if line.fault]
-    assert [number for number, _ in errors] == [2, 4, 5]
+    errors = [(line.number, line.fault.reason) for line in sheet(text).lines() if line.fault]
+    assert [number for number, _ in errors] == [2, 5]
     assert "has 5 cells" in errors[0][1]
-    assert "'Köln'" in errors[1][1]
-    assert "spans 2 lines" in errors[2][1]
-    assert list(sheet(text.encode("cp1252"), encoding="cp1252").lines())[2].values["job"] == "Köln"
+    assert "spans 2 lines" in errors[1][1]
+
+
+@pytest.mark.parametrize(
+    ("form", "first", "last"),
+    [("csv", "job\n", "Köln\n"), ("jsonl", '{"job": "a"}\n', '{"job": "Köln"}\n')],
+)
+def test_undecodable_file_is_rejected_before_any_row_is_read(
+    form: str, first: str, last: str
+) -> None:
+    data = (first * 5000 + last).encode("cp1252")
+    with pytest.raises(InvalidDocument, match=r"file:5001: is not UTF-8 text .*--encoding"):
+        sheet(data, form)
+    assert list(sheet(data, form, "cp1252").lines())[-1].values == {"job": "Köln"}
 
 
 def test_data_row_containing_column_names_is_not_the_header() -> None:
@@ -79,7 +89,7 @@ def test_data_row_containing_column_names_is_not_the_header() -> None:
 
 
 def test_overlong_line_is_rejected() -> None:
-    with pytest.raises(InvalidDocument, match="a line is longer than"):
+    with pytest.raises(InvalidDocument, match="file:1: is longer than"):
         sheet(b"x" * (5 << 20))
 
 

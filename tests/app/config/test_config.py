@@ -302,7 +302,7 @@ history:
 def test_file_in_another_encoding_is_rejected_with_a_hint(tmp_path: Path) -> None:
     path = tmp_path / "chronos.yaml"
     path.write_bytes("cluster: {node_id: köln}".encode("cp1252"))
-    with pytest.raises(InvalidDocument, match=r"'cluster: {node_id: köln}' \(save it as UTF-8\)"):
+    with pytest.raises(InvalidDocument, match=r":1: is not UTF-8 text \(save it as UTF-8\)"):
         load_config(path)
     path.write_bytes(b"# " + b"x" * (1 << 20))
     with pytest.raises(InvalidDocument, match="is longer than 1 MB"):

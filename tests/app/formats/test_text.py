@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import gzip
 import io
 import zipfile
 from pathlib import Path
@@ -12,9 +13,6 @@ from app.formats.text import (
     NotUnicode,
     declared_charset,
     decode,
-    describe_undecodable_line,
-    encoding_of,
-    is_text,
     lines,
     read_bytes,
     stream_lines,
@@ -46,41 +44,47 @@ def test_text_with_a_bom_round_trips(text: str, encoding: str) -> None:
 
 def test_code_page_must_be_given_and_is_never_guessed() -> None:
     data = "a\nSELECT 'Köln'".encode("cp1252")
-    with pytest.raises(NotUnicode, match=r"x:2: is not UTF-8; .* 'Köln'.*name its encoding"):
-        decode(data, "x")
+    with pytest.raises(NotUnicode, match=r"x:2: is not UTF-8 text .*--encoding"):
+        decode(data, "x", "")
     assert decode(data, "x", "cp1252").endswith("'Köln'")
     assert decode("Köln".encode("utf-8-sig"), "x", "cp1252") == "Köln"
     with pytest.raises(InvalidDocument, match="'klingon' is not known"):
         decode(data, "x", "klingon")
 
 
+def test_encoding_option_is_not_suggested_where_it_does_not_exist() -> None:
+    with pytest.raises(NotUnicode, match=r"\(save it as UTF-8\)"):
+        decode(b"K\xf6ln", "x")
+
+
+@pytest.mark.parametrize("encoding", ["", "cp1252"])
 @pytest.mark.parametrize(
-    ("data", "word"),
-    [
-        (b"\x1f\x8b\x08\x00", "gzip"),
-        (zipped("runs.csv"), "ZIP archive"),
-        (zipped("[Content_Types].xml"), "spreadsheet .*CSV UTF-8"),
-        (zipped("docProps/app.xml"), "spreadsheet"),
-        (b"PAR1\x15\x00", "Parquet"),
-        (b"a: b\nc\x00d", "x:2: contains a zero byte"),
-    ],
+    "data",
+    [gzip.compress(b"a", mtime=0), zipped("xl/workbook.xml"), b"a: b\nc\x00d"],
+    ids=["gzip", "spreadsheet", "zero"],
 )
-def test_binary_file_is_rejected_with_its_type(data: bytes, word: str) -> None:
-    with pytest.raises(InvalidDocument, match=word):
-        decode(data, "x")
+def test_binary_file_is_not_mistaken_for_another_encoding(data: bytes, encoding: str) -> None:
+    with pytest.raises(InvalidDocument, match=r"is not a text file.*unpack.*spreadsheet"):
+        decode(data, "x", encoding)
+    with pytest.raises(InvalidDocument, match="is not a text file"):
+        list(stream_lines(io.BytesIO(data), encoding or "utf-8", 1000))
 
 
 def test_lines_are_split_on_lf_crlf_and_cr() -> None:
     assert lines("a\rb\r\nc\nd\u2028e\x0cf") == ["a", "b", "c", "d\u2028e\x0cf"]
 
 
-def test_undecodable_line_does_not_affect_others() -> None:
-    file = io.BytesIO("gut\rKöln\r\nende".encode("cp1252"))
-    read = list(stream_lines(file, encoding_of(b"gut"), 100))
-    assert [is_text(line) for line in read] == [True, False, True]
-    assert "'Köln'" in describe_undecodable_line(read[1])[0]
-    assert not file.closed
-    with pytest.raises(ValueError, match="longer than 5"):
+@pytest.mark.parametrize("ending", ["\n", "\r\n", "\r"])
+@pytest.mark.parametrize("count", [0, 1, 5000])
+def test_streamed_file_is_rejected_with_its_undecodable_line(count: int, ending: str) -> None:
+    file = io.BytesIO(f"{f'good{ending}' * count}Köln{ending}end".encode("cp1252"))
+    with pytest.raises(NotUnicode, match=rf"file:{count + 1}: is not UTF-8 text .*--encoding"):
+        list(stream_lines(file, "utf-8", 100))
+    assert list(stream_lines(file, "cp1252", 100))[-2:] == [f"Köln{ending}", "end"]
+
+
+def test_overlong_line_is_rejected() -> None:
+    with pytest.raises(InvalidDocument, match="file:2: is longer than 5"):
         list(stream_lines(io.BytesIO(b"a\n" + b"b" * 6), "utf-8", 5))
 
 
@@ -100,36 +104,17 @@ def test_calendar_can_declare_its_encoding() -> None:
     assert declared_charset(b"SUMMARY:;CHARSET=x") == ""
 
 
-def test_invalid_byte_in_utf_8_is_not_mistaken_for_a_code_page() -> None:
-    with pytest.raises(
-        InvalidDocument, match="x:2: contains the byte 0xEB, which is invalid in UTF-8"
-    ) as caught:
-        decode("Köln\nZo".encode() + b"\xeb", "x")
-    assert not isinstance(caught.value, NotUnicode), "no encoding would mend it"
-
-
 def test_error_does_not_quote_a_secret() -> None:
     with pytest.raises(NotUnicode) as caught:
-        decode(b"geheim\xf6", "x", is_secret=True)
+        decode(b"geheim\xf6", "x")
     assert "geheim" not in str(caught.value)
 
 
-def test_code_page_text_is_not_mistaken_for_damaged_utf_8() -> None:
-    with pytest.raises(NotUnicode, match="is not UTF-8"):
-        decode("惫寂骸鼻惫寂骸鼻 猫 狗".encode("gbk"), "x")
+def test_replacement_character_is_ordinary_text() -> None:
+    assert decode("Köln \ufffd".encode(), "x") == "Köln \ufffd"
 
 
-def test_invalid_byte_is_named_and_a_replacement_character_is_accepted() -> None:
-    data = "Köln \ufffd\nKöln Zo".encode() + b"\xeb\n"
-    first, second = stream_lines(io.BytesIO(data), "utf-8", 100)
-    assert is_text(first)
-    assert (
-        describe_undecodable_line(second)[0] == "contains the byte 0xEB, which is invalid in UTF-8"
-    )
-
-
-def test_lone_utf_16_surrogate_affects_only_its_line() -> None:
+def test_lone_utf_16_surrogate_is_rejected_with_its_line() -> None:
     data = "a\n".encode("utf-16-le") + b"\x00\xd8\n\x00" + "b".encode("utf-16-le")
-    read = list(stream_lines(io.BytesIO(data), "utf-16-le", 100))
-    assert [is_text(line) for line in read] == [True, False, True]
-    assert "UTF-16" in describe_undecodable_line(read[1])[0]
+    with pytest.raises(NotUnicode, match="x:2: is not UTF-16-LE text"):
+        decode(data, "x")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.fixtures.pages import Pages
-from tests.kit.page_node import press, texts
+from tests.kit.page_node import press, texts, unescaped_texts
 
 NEXT_YEAR = to_datetime(SystemClock().now_us()).year + 1
 EVENTS = f"""BEGIN:VCALENDAR
@@ -25,7 +25,7 @@ def test_upload_detects_the_encoding_or_prompts_for_it(module_pages: Pages) -> N
     assert "für alle" in texts(press(at, "Preview"))
     upload = at.file_uploader[0]
     at = upload.set_value(("b.ics", EVENTS.encode("cp1252"), "text/calendar")).run(timeout=30)
-    assert "would read 'SUMMARY\\:Weihnachten für alle'" in at.error[0].value
+    assert "is not UTF-8 text" in unescaped_texts(at)
     assert next(button for button in at.button if button.label == "Preview").disabled
     (encoding,) = [box for box in at.selectbox if box.label == "Encoding"]
     assert "für alle" in texts(press(encoding.set_value("cp1252").run(timeout=30), "Preview"))

@@ -142,7 +142,7 @@ def test_nonportable_syntax_is_rejected_with_a_reason() -> None:
         ("1 0 * * * /bin/x\n2 0 * * * /bin/x\r", "carriage return"),
         ("CRON_TZ=Europe/Warsaw # office\n0 1 * * * x", "CRON_TZ above"),
         ("0 1 * * * K\udcf6ln", "is not UTF-8"),
-        ("0 1 * * * Köln Zo\udceb", "the byte 0xEB"),
+        ("0 1 * * * Köln Zo\udceb", "is not UTF-8"),
         ("0\u00a01 * * * /bin/x", "a no-break space in its schedule or user fields"),
         ("0 1 * * *\u00a0/bin/x", "a no-break space"),
         ("\u200b0 1 * * * /bin/x", "a zero width space"),
@@ -409,11 +409,17 @@ def test_a_template_is_checked_before_any_line(template: str, word: str) -> None
 
 
 @pytest.mark.parametrize(
-    "data", [b"", b"\n\n# only comments\n", b"\xff\xfe0 1 * * * x\n", b"\x00" * 100, b"=" * 50]
+    "data", [b"", b"\n\n# only comments\n", b"\xff\xfe0 1 * * * x\n", b"=" * 50]
 )
-def test_empty_or_binary_input_imports_nothing(data: bytes) -> None:
+def test_input_without_entries_imports_nothing(data: bytes) -> None:
     for row in read(data):
         assert row.outcome != IMPORTED
+
+
+@pytest.mark.parametrize("data", [b"\x00" * 100, b"\x1f\x8b\x08\x00\n0 1 * * * x\n"])
+def test_binary_file_is_rejected(data: bytes) -> None:
+    with pytest.raises(InvalidDocument, match="is not a text file"):
+        read(data)
 
 
 @pytest.mark.parametrize(

@@ -176,16 +176,14 @@ def test_standard_input_is_read_when_the_format_is_given(
         (f"{'x' * 200},2026-01-31T10:00:00Z,2026-01-31T10:00:01Z,ok\n", 3, "not a name"),
         ("orders,12,2026-01-31T10:00:01Z,ok\n", 3, "since 1970"),
         ('"or\nders",2026-01-31T10:00:00Z,2026-01-31T10:00:01Z,ok\n', 3, "not a name"),
-        (b"\xff\xfe,2026-01-31T10:00:00Z,2026-01-31T10:00:01Z,ok\n", 3, "UTF-8"),
         ("\n\norders,x,2026-01-31T10:00:01Z,ok\n", 5, "not a time"),
         ("orders,1899-01-01,1900-01-01,ok\n", 3, "1970"),
     ],
 )
 def test_an_invalid_row_is_reported_by_line_and_the_rest_imported(
-    run: Run, served_api_node: ApiNode, write: Write, bad: str | bytes, line: int, word: str
+    run: Run, served_api_node: ApiNode, write: Write, bad: str, line: int, word: str
 ) -> None:
-    middle = bad.encode() if isinstance(bad, str) else bad
-    file = write("a.csv", (HEAD + GOOD).encode() + middle + NEXT.encode())
+    file = write("a.csv", HEAD + GOOD + bad + NEXT)
     result = run("import", "history", file)
     assert result.exit_code == 1
     assert result.stdout.split()[0] == str(line)
@@ -205,8 +203,9 @@ def test_an_invalid_row_is_reported_by_line_and_the_rest_imported(
         ("a.parquet", b"", "not Parquet"),
         ("a.jsonl", "", "is empty"),
         ("a.jsonl", "[1, 2]\n", "one JSON object per line"),
+        ("a.csv", (HEAD + GOOD).encode() + b"K\xf6ln", "--encoding"),
         ("a.doc", b"a", "cannot detect the format"),
-        ("a.csv.gz", gzip.compress(b"a", mtime=0), "unpack it first"),
+        ("a.csv.gz", gzip.compress(b"a", mtime=0), "unpack an archive first"),
     ],
 )
 def test_an_invalid_file_is_rejected(

@@ -13,6 +13,7 @@ from pages.imports.history import FIELDS
 from tests.kit.cluster import wait_for
 from tests.kit.features.history_import import CSV, page_text, press, upload
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import unescaped_texts
 from tests.kit.panels import panel_texts
 from tests.kit.tables import table_of
 
@@ -144,7 +145,8 @@ def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None
     at = upload(page, text.encode("utf-16"))
     assert table_of(at, "import_rows")["Job"][0] == "Köln"
     at = upload(page, text.encode("cp1252"), "other.csv")
-    assert "is not UTF-8" in table_of(at, "import_rows")["Problem"][0]
+    assert "is not UTF-8" in unescaped_texts(at)
+    assert "--encoding" not in unescaped_texts(at)
     (encoding,) = [box for box in at.selectbox if box.label == "Encoding"]
     at = encoding.set_value("cp1252").run(timeout=30)
     assert table_of(at, "import_rows")["Job"][0] == "Köln"

@@ -9,13 +9,14 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from app.formats.text import decode, describe_undecodable_line, encoding_of, is_text, refuse_binary
+from app.formats.text import ENCODING_HINT, decode, encoding_of
 from app.formats.text import lines as text_lines
 from engine.core.errors import InvalidDocument
 from engine.timing.fields import DAY, HOUR, MINUTE, MONTH, WEEKDAY, Unit
 from engine.timing.parse import parse_schedule
 
 USER: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\$?(?::[A-Za-z0-9_.-]+)?")
+_UNDECODED: Final = re.compile(r"[\udc80-\udcff]")  # bytes that are not UTF-8
 _LINE_MAX: Final = 131_072  # cronie's limit
 DEBIAN_BYTES_MAX: Final = 998
 """The longest command that Debian's cron accepts. It cuts a longer variable short."""
@@ -111,10 +112,11 @@ class _NeverFires(_LineError):
 
 def lines_of(data: bytes, encoding: str) -> list[str]:
     """Decode a crontab into lines, removing carriage returns if every line ends in one."""
-    refuse_binary(data, "crontab")
-    if encoding or encoding_of(data) != "utf-8":
-        return text_lines(decode(data, "crontab", encoding))
+    # Cron reads bytes, so a comment in another encoding must not affect the other lines.
     text = data.decode("utf-8", "surrogateescape")
+    is_binary = "\x00" in text and _UNDECODED.search(text)
+    if encoding or is_binary or encoding_of(data) != "utf-8":
+        return text_lines(decode(data, "crontab", encoding))
     lines = text.split("\n")
     if len(lines) == 1:
         return text_lines(text)
@@ -134,7 +136,7 @@ def parse_lines(
         stripped = text.strip(" \t")
         if stripped.startswith("#") or not stripped.strip("\r"):
             words = stripped[:_COMMENT_MAX].strip("# \t\r")
-            is_prose = is_text(words) and not _NOT_A_DESCRIPTION.match(words)
+            is_prose = not (_UNDECODED.search(words) or _NOT_A_DESCRIPTION.match(words))
             comment = f"{comment} {' '.join(words.split())}"[:_COMMENT_MAX] if is_prose else ""
             continue
         line: Line
@@ -166,8 +168,8 @@ def parse_lines(
 
 
 def _check_characters(text: str) -> None:
-    if not is_text(text):
-        raise _LineError(*describe_undecodable_line(text))
+    if _UNDECODED.search(text):
+        raise _LineError("is not UTF-8 text", ENCODING_HINT)
     if len(text) > _LINE_MAX:
         reason = f"is longer than {_LINE_MAX} characters, which no cron implementation accepts"
         raise _LineError(reason, "move the command to a script")
