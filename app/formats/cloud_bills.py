@@ -71,6 +71,8 @@ _NAMES: Final = frozenset(
     for form in _FORMS
     for name in (form.kind, form.begins, form.ends, form.currency, *chain(*form.costs.values()))
 )
+_IN_ONE_CASE: Final = {name.replace("_", ""): name for name in _NAMES}
+"""In a name such as CHARGECATEGORY, nothing marks where the words begin."""
 
 
 class Charge(NamedTuple):
@@ -117,8 +119,8 @@ def read_bill(
         except (EOFError, gzip.BadGzipFile, zlib.error):
             problem = Problem("file", "is damaged or incomplete", "download it again")
             raise InvalidDocument([problem]) from None
-    sheet = Sheet(file, form_of(name, file), encoding, _NAMES)
-    columns = {plain(column): column for column in sheet.columns}
+    sheet = Sheet(file, form_of(name, file), encoding, _NAMES.union(_IN_ONE_CASE))
+    columns = {_normalized(column): column for column in sheet.columns}
     form = next(
         (
             candidate
@@ -185,6 +187,11 @@ def _charges(
         yield Charge(billed, since, until)
 
 
+def _normalized(column: str) -> str:
+    name = plain(column)
+    return _IN_ONE_CASE.get(name.replace("_", ""), name)
+
+
 def _is_filled(value: object) -> bool:
     return value is not None and bool(str(value).strip())
 
@@ -200,7 +207,7 @@ def _wanted(columns: Mapping[str, str], said: str) -> tuple[str, str]:
         InvalidDocument: the filter does not name a column of the bill.
     """
     name, mark, text = said.partition("=")
-    column = columns.get(plain(name))
+    column = columns.get(_normalized(name))
     if not mark or column is None:
         available = ", ".join([*columns.values()][:COLUMNS_SHOWN])
         reason = f"{said[:60]!r} names no column" if mark else f"{said[:60]!r} is not COLUMN=TEXT"

@@ -65,6 +65,7 @@ def parquet(text: str) -> bytes:
             FOCUS.replace(",USD", ", USD").replace(",AWS", ", AWS").encode(),
             "ServiceName",
         ),
+        ("focus.csv", b"Costs of November\n" + FOCUS.upper().encode(), "SERVICENAME"),
         ("cur.csv.gz", gzip.compress(CUR.encode()), "product/ServiceName"),
         ("cur.snappy.parquet", parquet(CUR), "product_service_name"),
     ],
