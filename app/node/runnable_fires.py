@@ -14,6 +14,7 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import LISTED_DEPENDENCIES_MAX
 from engine.model.runs.execution import Status
 from engine.model.runs.work import WorkRecord
+from engine.state.job_graph import upstream_of, with_upstream
 from engine.state.view import View
 from engine.timing.parse import MANUALLY, REBOOT
 from engine.timing.schedule import Schedule, Span, excluding_spans
@@ -67,14 +68,8 @@ class SkipPrediction:
         all_enabled: bool = False,
     ):
         self._view = view
-        self._upstream: dict[JobId, list[Job]] = {}
-        by_id = {job.id: job for job in jobs}
-        found = list(jobs)
-        for job in found:  # the list grows during the loop
-            upstream = [other for name in job.spec.depends_on if (other := view.job(name))]
-            self._upstream[job.id] = upstream
-            found += [other for other in upstream if other.id not in by_id]
-            by_id.update((other.id, other) for other in upstream)
+        by_id = {job.id: job for job in with_upstream(view, jobs)}
+        self._upstream = {job.id: upstream_of(view, job) for job in by_id.values()}
         waits = {name: [other.id for other in others] for name, others in self._upstream.items()}
         ordered = [by_id[job_id] for job_id in sort_by_dependencies(waits)[0]]
         periods = self._periods(ordered, {job.id: (since_us, until_us) for job in jobs})

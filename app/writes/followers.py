@@ -15,6 +15,7 @@ from engine.guard.need import needs_on_job
 from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.following import can_be_followed, inherited_fields, with_upstream_timing
 from engine.model.jobs.job import Job, JobSpec
+from engine.state.job_graph import with_followers
 from engine.state.view import View
 from engine.timing.parse import MANUALLY
 
@@ -111,12 +112,7 @@ def allows_trial(view: View, job: Job) -> bool:
 
 def _followers_in_order(view: View, job: Job) -> list[Job]:
     """Return the direct and indirect followers of a job, each after its upstream jobs."""
-    found, pending = dict[str, Job](), [job]
-    while pending:
-        for other in view.waited_for_by(pending.pop().id):
-            if other.spec.follows_upstream and _name(other) not in found:
-                found[_name(other)] = other
-                pending.append(other)
+    found = {_name(other): other for other in with_followers(view, job)[1:]}
     order, _ = sort_by_dependencies({name: each.spec.depends_on for name, each in found.items()})
     return [found[name] for name in order]
 

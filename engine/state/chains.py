@@ -7,10 +7,12 @@ checks give the same order to missed periods and to repairs.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from operator import attrgetter
 from typing import Final
 
 from engine.core import limits
 from engine.core.clock import MINUTE_US
+from engine.core.graphs import reachable
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Job
 from engine.model.pause import pause_of
@@ -57,13 +59,7 @@ def _needs_earlier_work(run: Execution, job_id: JobId, fire_us: Instant) -> bool
 
 
 def _reachable(state: State, job: Job, step: Callable[[State, Job], Iterator[Job]]) -> list[Job]:
-    found, known = [job], {job.id}
-    for current in found:  # the list grows during the loop
-        for other in step(state, current):
-            if other.id not in known:
-                known.add(other.id)
-                found.append(other)
-    return found[1:]
+    return reachable([job], lambda other: step(state, other), attrgetter("id"))[1:]
 
 
 def _dependents(state: State, job: Job) -> Iterator[Job]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 
+from engine.core.graphs import reachable
 from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Handoff
 from engine.model.jobs.job import Job
@@ -111,16 +112,15 @@ class ReplicationView:
 
     def linked_by_dependencies(self, job: Job) -> list[Job]:
         """Return a job and all jobs connected to it by dependencies, directly or indirectly."""
-        linked, seen = [job], {job.id}
         with self._lock:
             state = self._state()
-            for current in linked:  # the list grows during the loop
+
+            def neighbors(current: Job) -> list[Job]:
                 upstream = [job_id_by_name(state, name) for name in current.spec.depends_on]
-                for linked_id in (*upstream, *state.awaited.users.get(current.id, ())):
-                    if linked_id not in seen and linked_id in state.jobs:
-                        seen.add(linked_id)
-                        linked.append(state.jobs[linked_id])
-        return linked
+                ids = (*upstream, *state.awaited.users.get(current.id, ()))
+                return [state.jobs[key] for key in ids if key in state.jobs]
+
+            return reachable([job], neighbors, lambda other: other.id)
 
     def workflows_running(self, job: Job) -> list[JobId]:
         """Return the ids of the workflows that have a step which runs a job."""

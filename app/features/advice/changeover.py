@@ -16,12 +16,12 @@ import numpy as np
 from analytics.planning.night import FEW_RUNS
 from analytics.planning.order import UNKNOWN_LENGTH_MAX
 from analytics.planning.replay import NIGHTS
-from app.features.advice.midnight import with_followers
 from app.node.services import Services
 from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
 from engine.core.ids import Instant
 from engine.history.queries.job_patterns import recent_spans
 from engine.model.jobs.job import Job
+from engine.state.job_graph import with_followers
 from engine.state.view import View
 from engine.timing.shift import times_of_day
 
@@ -51,7 +51,7 @@ def reversed_pair(
 ) -> tuple[Retiming, Retiming] | None:
     """Return two jobs that run in turn with both schedules, but would not after the change."""
     view, now_us = services.context.view, services.clock.now_us()
-    chains = {each.job.id: [*with_followers(view, each.job)] for each in retimings}
+    chains = {each.job.id: with_followers(view, each.job) for each in retimings}
     ids = [*{job.id for chain in chains.values() for job in chain}]
     history = recent_spans(services.history, ids, now_us - NIGHTS * DAY_US, now_us, NIGHTS)
     lengths = {key: [span.length_us for span in history[key]] for key in ids}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from typing import Final
 
 import orjson
@@ -13,6 +12,7 @@ from engine.core.clock import DAY_US, HOUR_US
 from engine.core.ids import Instant
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job, JobSpec
+from engine.state.job_graph import with_followers
 from engine.state.view import View
 from engine.timing.periods import Covers, Dates
 from engine.timing.shift import moved_to_other_day
@@ -23,21 +23,11 @@ DISTANCE_MAX_US: Final = 13 * HOUR_US
 _FIRE_DATE: Final = re.compile(rb"\brun\.(date|scheduled_time)\b")
 
 
-def with_followers(view: View, *leaders: Job) -> Iterator[Job]:
-    """Yield some jobs, and those that have their fire times, directly or not."""
-    seen, pending = set[str](), [*leaders]
-    for job in pending:
-        if job.id not in seen:
-            seen.add(job.id)
-            yield job
-            pending += [each for each in view.waited_for_by(job.id) if each.spec.follows_upstream]
-
-
 def crossing_obstacle(view: View, job: Job) -> str:
     """Return why a job must stay on its side of midnight, as a clause about "they", or ""."""
     if not job.spec.covers:
         return "they have no covers, so their date would change"
-    chain = [*with_followers(view, job)]
+    chain = with_followers(view, job)
     ids = {each.id for each in chain}
     linked = [
         other

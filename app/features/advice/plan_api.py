@@ -23,7 +23,6 @@ from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document, undoable_batches
 from app.features.advice.job_load import demand_of, machine_of, main_machine, with_steps
-from app.features.advice.midnight import with_followers
 from app.features.advice.observed_order import likely_upstreams
 from app.features.advice.plan_cache import PlanCache
 from app.features.advice.plan_moves import (
@@ -60,6 +59,7 @@ from engine.history.queries.version_origins import RecordedVersion, versions_by_
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds.rule import minute_of, span_of
+from engine.state.job_graph import with_followers
 
 router = ApiRouter(
     prefix="/api/v1/night", needs="job:read", tags=["night"], dependencies=[Depends(confirm_read)]

@@ -12,7 +12,7 @@ from starlette.concurrency import run_in_threadpool
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal, invalid, not_found
 from app.features.advice.changeover import Retiming, reversed_pair
-from app.features.advice.midnight import crossing_obstacle, period_pairs, with_followers
+from app.features.advice.midnight import crossing_obstacle, period_pairs
 from app.features.advice.plan_schemas import NightMove
 from app.features.advice.planned_week import name_of
 from app.features.canaries.trials import move_conflicts, move_obstacle
@@ -38,6 +38,7 @@ from engine.model.jobs.document import job_document
 from engine.model.jobs.following import with_upstream_timing
 from engine.model.jobs.job import Document, Job, JobSpec, WindowStart
 from engine.model.jobs.origin import OriginKind, PredictedPeak, VersionOrigin
+from engine.state.job_graph import upstream_of, with_followers
 from engine.state.view import View
 from engine.timing.moves import CHECKED_FIRES, SplicedSchedule, switch_time
 from engine.timing.periods import Covers
@@ -222,7 +223,7 @@ def _check_dependencies(services: Services, schedules: Mapping[JobId, str]) -> N
             return structs.replace(job, spec=structs.replace(job.spec, schedule=schedules[job_id]))
         upstreams = [
             edited(upstream.id) if upstream.id in affected else upstream
-            for upstream in filter(None, map(view.job, job.spec.depends_on))
+            for upstream in upstream_of(view, job)
         ]
         return structs.replace(job, spec=with_upstream_timing(job.spec, upstreams))
 
@@ -241,7 +242,7 @@ def _check_dependencies(services: Services, schedules: Mapping[JobId, str]) -> N
 
     for job in affected.values():
         links = [(job, dependent) for dependent in view.waited_for_by(job.id)]
-        links += [(upstream, job) for upstream in filter(None, map(view.job, job.spec.depends_on))]
+        links += [(upstream, job) for upstream in upstream_of(view, job)]
         for link in links:
             if link[1].spec.follows_upstream and all(each.spec.covers for each in link):
                 continue  # it waits for the run of its own period, whenever that fires

@@ -24,12 +24,7 @@ from app.features.advice.job_load import (
     steps_of,
     with_steps,
 )
-from app.features.advice.midnight import (
-    across_midnight,
-    crossing_obstacle,
-    period_pairs,
-    with_followers,
-)
+from app.features.advice.midnight import across_midnight, crossing_obstacle, period_pairs
 from app.features.advice.plan_schemas import NightRequest
 from app.features.advice.step_runs import coming_step_runs
 from app.features.canaries.trials import move_conflicts
@@ -45,6 +40,7 @@ from engine.model.jobs.dependencies import Condition, sort_by_dependencies
 from engine.model.jobs.job import Concurrency, Job, JobSpec
 from engine.model.kinds.rule import is_within, minute_of, span_of
 from engine.model.workflows.workflow import is_step
+from engine.state.job_graph import with_followers, with_upstream
 from engine.timing.closures import ClosedRule
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.moves import find_move
@@ -392,23 +388,18 @@ class PlannedWeek:
             {job.id: (job, steps[job.id]) for job in selected if steps[job.id]},
         )
         pending += self._workflows_without_step_runs(selected, shared)
-        # The list grows during the loop, so that upstream jobs are included too.
-        for job in pending:
-            if job.id not in self._fires:
-                pending += filter(None, map(self._services.view.job, job.spec.depends_on))
-                fires = self._fires[job.id] = (
-                    [run.start_us for run in observed[job.id]]
-                    if job.id in observed
-                    else self._fires_in_week(job)
-                )
-                if len(fires) > FIRES_MAX:
-                    self.notes["Left out, as a steady load"].append(name_of(job))
-                elif fires:
-                    yield job
-                elif job.id in self._selected or job.id not in observed:
-                    self.notes["Left out, with no run expected in the coming week"].append(
-                        name_of(job)
-                    )
+        for job in with_upstream(self._services.view, pending):
+            fires = self._fires[job.id] = (
+                [run.start_us for run in observed[job.id]]
+                if job.id in observed
+                else self._fires_in_week(job)
+            )
+            if len(fires) > FIRES_MAX:
+                self.notes["Left out, as a steady load"].append(name_of(job))
+            elif fires:
+                yield job
+            elif job.id in self._selected or job.id not in observed:
+                self.notes["Left out, with no run expected in the coming week"].append(name_of(job))
 
     def _workflows_without_step_runs(
         self, selected: Sequence[Job], machines: Collection[str]

@@ -42,6 +42,7 @@ from app.node.hourly_history import HISTORY_US
 from app.node.runnable_fires import runnable_fires
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SECOND_US
 from engine.core.durations import parse_duration
+from engine.core.graphs import reachable
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_target_name, normalize_target_name
 from engine.history.queries.workload import recent_runs_per_job as latest_runs
@@ -112,13 +113,12 @@ class AutoscalerScope(NamedTuple):
     def served_parts(self, view: View, job: Job) -> list[JobId]:
         """Return a job, or the steps of a workflow at any depth, if they call the target."""
         target = normalize_target_name(self.spec.target) if self.spec.target else ""
-        parts, seen = [job], {job.id}
-        for part in parts:  # the list grows during the loop
+
+        def steps_of(part: Job) -> Iterable[Job]:
             inline = (step_job(part, name) for name in part.spec.steps)
-            for step in (*inline, *map(view.job, jobs_run_by(part.spec))):
-                if step is not None and step.id not in seen:
-                    seen.add(step.id)
-                    parts.append(step)
+            return filter(None, (*inline, *map(view.job, jobs_run_by(part.spec))))
+
+        parts = reachable([job], steps_of, lambda part: part.id)
         return [
             part.id
             for part in parts

@@ -29,6 +29,7 @@ from engine.model.runs.reason import Reason
 from engine.model.runs.report import StoredFile
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of
+from engine.state.job_graph import upstream_of
 from engine.state.view import View
 
 SEARCHED_WORK: Final = 100
@@ -184,7 +185,7 @@ def _dependencies(
         return
     spans = {job.id: [(context.fire_us, context.fire_us + 1)]}
     past = PastWork(view, history, [job], spans, (), now_us=now_us, is_complete=False)
-    for upstream in filter(None, map(view.job, job.spec.depends_on)):
+    for upstream in upstream_of(view, job):
         yield upstream, _dependency_folders(history, past, job, context, upstream)
 
 

@@ -9,12 +9,13 @@ from analytics.models.batch_fires import FIRES_MAX
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.dependencies import Condition, sort_by_dependencies
 from engine.model.jobs.job import Job
+from engine.state.job_graph import upstream_of, with_upstream
 from engine.state.view import View
 
 
 def waits_for(view: View, job: Job) -> list[JobId]:
     """Return the jobs that a job depends on."""
-    return [upstream.id for upstream in _dependencies(view, job)]
+    return [upstream.id for upstream in upstream_of(view, job)]
 
 
 def waits_for_all(job: Job) -> bool:
@@ -28,13 +29,7 @@ def waits_for_all(job: Job) -> bool:
 
 def upstream_jobs(view: View, jobs: Sequence[Job]) -> list[Job]:
     """Return the other jobs that these jobs depend on, directly or indirectly."""
-    found, seen = list(jobs), {job.id for job in jobs}
-    for job in found:  # the list grows during the loop
-        for upstream in _dependencies(view, job):
-            if upstream.id not in seen:
-                seen.add(upstream.id)
-                found.append(upstream)
-    return found[len(jobs) :]
+    return with_upstream(view, jobs)[len({job.id for job in jobs}) :]
 
 
 def awaited_fires(
@@ -54,8 +49,3 @@ def awaited_fires(
             latest = (schedule.last_before(fire + 1) for fire in fires)
             awaited[name].update(fire for fire in latest if fire is not None)
     return {job_id: sorted(fires)[-FIRES_MAX:] for job_id, fires in awaited.items() if fires}
-
-
-def _dependencies(view: View, job: Job) -> list[Job]:
-    names = job.spec.dependencies.depends_on if job.spec.dependencies else ()
-    return [upstream for name in names if (upstream := view.job(name))]

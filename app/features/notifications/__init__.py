@@ -21,7 +21,7 @@ def may_be_alertmanager(channel: Resource) -> bool:
 
 
 FEATURE = Feature(
-    requires=("changes", "collaboration", "executions", "files", "logs", "tracing", "work"),
+    requires=("changes", "collaboration", "executions", "files", "logs", "tracing"),
     routes=(
         Routes(
             "api:router", under=("/api/v1/incidents", "/api/v1/channels/*/-", "/api/v1/channels/-")

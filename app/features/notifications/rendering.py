@@ -26,7 +26,6 @@ from app.features.notifications.schemas import IncidentSummary
 from app.features.notifications.sending import Attachment, NotificationContent, console_page_url
 from app.features.notifications.tracking import CAUSE_MAX
 from app.features.tracing.wiring import trace_url
-from app.features.work.selection import with_downstream
 from app.node.api_services import create_services
 from app.node.context import NodeContext
 from engine.core.clock import rfc3339, to_datetime
@@ -35,6 +34,7 @@ from engine.model.incident import AlertKind, Incident, Message, NotificationReas
 from engine.model.jobs.job import Document, Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE, SUBJECT_FIELD
 from engine.model.workflows.workflow import workflow_id
+from engine.state.job_graph import with_downstream
 from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 

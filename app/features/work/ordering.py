@@ -10,8 +10,10 @@ from itertools import pairwise
 
 from msgspec import structs
 
+from engine.core.graphs import components
 from engine.core.ids import JobId
 from engine.model.runs.repair import RepairItem
+from engine.state.job_graph import upstream_of, with_upstream
 from engine.state.view import View
 
 Ancestors = Mapping[JobId, set[JobId]]
@@ -40,14 +42,8 @@ def in_order(
 
 
 def _all_upstream(view: View, job_id: JobId) -> set[JobId]:
-    found, pending = set[JobId](), [view.job(job_id)]
-    while pending:
-        job = pending.pop()
-        for upstream in map(view.job, job.spec.depends_on if job else ()):
-            if upstream and upstream.id not in found:
-                found.add(upstream.id)
-                pending.append(upstream)
-    return found
+    job = view.job(job_id)
+    return {other.id for other in with_upstream(view, upstream_of(view, job))} if job else set()
 
 
 def _depth_first(
@@ -157,12 +153,6 @@ def _with_turns(items: Iterable[RepairItem], ancestors: Ancestors) -> Iterator[R
 
 
 def _chain_numbers(ancestors: Ancestors) -> dict[JobId, int]:
-    groups = {job_id: {job_id} for job_id in ancestors}
-    for job_id, upstream in ancestors.items():
-        for other in upstream:
-            if groups[other] is not groups[job_id]:
-                groups[job_id] |= groups[other]
-                groups |= dict.fromkeys(groups[other], groups[job_id])
-    firsts = sorted({min(group) for group in groups.values()})
-    numbers = {job_id: number for number, job_id in enumerate(firsts)}
-    return {job_id: numbers[min(group)] for job_id, group in groups.items()}
+    edges = ((job_id, other) for job_id, upstream in ancestors.items() for other in upstream)
+    chains = components(sorted(ancestors), edges)
+    return {job_id: number for number, chain in enumerate(chains) for job_id in chain}

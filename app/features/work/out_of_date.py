@@ -18,7 +18,7 @@ from app.api.deps import actor_of, node_services
 from app.features.work.candidates import Candidate, all_candidates, is_latest
 from app.features.work.lost_results import results_with_lost_files
 from app.features.work.past_work import PastWork
-from app.features.work.selection import chains_of, with_downstream
+from app.features.work.selection import chains_of
 from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
@@ -35,6 +35,7 @@ from engine.model.runs.context import RunContext
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord
+from engine.state.job_graph import with_downstream, with_upstream
 from engine.state.view import View
 from engine.timing.schedule import Span
 
@@ -95,7 +96,7 @@ def find_out_of_date(
     """Return the out-of-date work in each job's period. `view` must not be scoped."""
     if not periods:
         return Findings({}, [])
-    jobs = _with_upstream(view, [*filter(None, map(view.job, periods))])
+    jobs = {job.id: job for job in with_upstream(view, filter(None, map(view.job, periods)))}
     replaced = _replaced_times(view, history, jobs, min(start for start, _ in periods.values()))
     lost = results_with_lost_files(view, history, jobs, lost_files)
     for key, times in lost.items():
@@ -124,7 +125,7 @@ def find_out_of_date(
             for each in all_candidates(view, past, chain)
             if not each.job.spec.latest_only or is_latest(view, each.job, each.work, now_us)
         ]
-        involved = _with_upstream(view, [*chain]).values()
+        involved = with_upstream(view, chain)
         results = {key: result for job in involved for key, result in past.results(job).items()}
         found |= _judge(history, candidates, results, lost)
     in_periods = {key: each for key, each in found.items() if _is_in(each.work, periods)}
@@ -134,16 +135,6 @@ def find_out_of_date(
 def _is_in(work: WorkRecord, periods: Mapping[JobId, Span]) -> bool:
     start_us, end_us = periods.get(work.job_id, (0, 0))
     return start_us <= work.fire_us < end_us
-
-
-def _with_upstream(view: View, jobs: list[Job]) -> dict[JobId, Job]:
-    found = {job.id: job for job in jobs}
-    for job in jobs:  # the list grows during the loop
-        for upstream in filter(None, map(view.job, job.spec.depends_on)):
-            if upstream.id not in found:
-                found[upstream.id] = upstream
-                jobs.append(upstream)
-    return found
 
 
 def _replaced_times(

@@ -25,7 +25,7 @@ from app.features.work.documents import (
     work_identity,
 )
 from app.features.work.planning import RepairPlan, RepairPlanner
-from app.features.work.selection import requested_spans, why_no_work, with_downstream
+from app.features.work.selection import requested_spans, why_no_work
 from app.node.services import Services
 from app.writes.policies import add_warning
 from app.writes.refused import forbidden
@@ -40,6 +40,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.repair import Action, Pace, Repair
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of
+from engine.state.job_graph import with_downstream
 from engine.state.messages.repairs import CancelRepair, StartRepair
 from engine.state.view import View
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from datetime import date
 
 from app.api.job_lookup import find_job
@@ -11,6 +11,7 @@ from app.api.problems import invalid, not_found
 from app.features.work.schemas import RepairRequest, WorkSelection
 from app.node.services import Services
 from engine.core.errors import Problem
+from engine.core.graphs import components
 from engine.core.ids import Instant, JobId
 from engine.core.ranges import merge_spans
 from engine.model.jobs.dependencies import sort_by_dependencies
@@ -156,18 +157,6 @@ def requested_spans(
     return {job_id: merge_spans(ranges) for job_id, ranges in spans.items()}
 
 
-def with_downstream(view: View, jobs: Iterable[Job], accepts: Callable[[Job], bool]) -> list[Job]:
-    """Return some jobs and the accepted ones that depend on them, directly or through others."""
-    found = [*jobs]
-    known = {job.id for job in found}
-    for job in found:  # the list grows during the loop
-        for user in view.waited_for_by(job.id):
-            if user.id not in known and accepts(user):
-                known.add(user.id)
-                found.append(user)
-    return found
-
-
 def in_dependency_order(jobs: Iterable[Job]) -> list[Job]:
     """Sort jobs after those that they depend on, and otherwise by name."""
     named = {f"{job.namespace}/{job.name}": job for job in jobs}
@@ -177,14 +166,7 @@ def in_dependency_order(jobs: Iterable[Job]) -> list[Job]:
 
 def chains_of(jobs: Sequence[Job]) -> list[list[Job]]:
     """Group the jobs that dependencies connect, each group in the order of its dependencies."""
-    groups = {f"{job.namespace}/{job.name}": [job] for job in jobs}
-    for job in jobs:
-        for upstream in filter(groups.__contains__, job.spec.depends_on):
-            small, large = sorted(
-                (groups[upstream], groups[f"{job.namespace}/{job.name}"]), key=len
-            )
-            if small is not large:
-                large.extend(small)
-                groups |= {f"{each.namespace}/{each.name}": large for each in small}
-    distinct = {group[0].id: group for group in groups.values()}.values()
-    return [in_dependency_order(group) if group[1:] else group for group in distinct]
+    named = {f"{job.namespace}/{job.name}": job for job in jobs}
+    edges = ((name, upstream) for name, job in named.items() for upstream in job.spec.depends_on)
+    groups = ([named[name] for name in names] for names in components(named, edges))
+    return [in_dependency_order(group) if group[1:] else group for group in groups]

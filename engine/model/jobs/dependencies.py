@@ -10,6 +10,7 @@ from typing import Any, Final
 from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
+from engine.core.graphs import reachable
 from engine.core.value import Value
 from engine.model.validation.reader import Reader
 
@@ -170,13 +171,11 @@ def find_dependency_cycle(
         waits: the jobs that each new or edited job will wait for.
         existing: returns the existing dependencies of any other job.
     """
-    waits = dict(waits)
-    following = [dependency for upstream in waits.values() for dependency in upstream]
-    for job in following:  # the list grows during the loop
-        if job not in waits:
-            waits[job] = existing(job)
-            following += waits[job]
-    return sort_by_dependencies(waits)[1]
+
+    def upstream(name: str) -> Collection[str]:
+        return waits[name] if name in waits else existing(name)
+
+    return sort_by_dependencies({name: upstream(name) for name in reachable(waits, upstream)})[1]
 
 
 def cycle_message(circle: Sequence[str]) -> str:

@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 from msgspec import UNSET, UnsetType, structs
 
 from engine.core.clock import FOREVER_US
+from engine.core.graphs import reachable
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 from engine.model.jobs.compatibility import Behavior
@@ -157,21 +158,15 @@ class Graph:
 
     def with_descendants(self, nodes: Iterable[str]) -> set[str]:
         """Return the given steps and all steps downstream of them."""
-        reached, waiting = set[str](), list(nodes)
-        while waiting:
-            if (node := waiting.pop()) not in reached:
-                reached.add(node)
-                waiting += [after.node for after in self.after.get(node, ())]
-        return reached
+        return set(reachable(nodes, lambda node: (edge.node for edge in self.after.get(node, ()))))
 
     def preceding(self, node: str) -> set[str]:
         """Return the steps that are upstream of a step."""
-        reached, waiting = set[str](), [node]
-        while waiting:
-            new = {edge.node for edge in self.before.get(waiting.pop(), ())} - reached
-            reached |= new
-            waiting += new
-        return reached
+
+        def before(step: str) -> list[str]:
+            return [edge.node for edge in self.before.get(step, ())]
+
+        return set(reachable(before(node), before))
 
     def seen_by(self, node: str) -> set[str]:
         """Return the steps whose changes a step finds in its working folder.

@@ -13,12 +13,13 @@ from typing import Any
 from app.features.work.candidates import Selection
 from app.features.work.planning import RepairPlan, RepairPlanner
 from app.features.work.schemas import RepairRequest
-from app.features.work.selection import requested_spans, with_downstream
+from app.features.work.selection import requested_spans
 from app.writes.refused import Refused
 from engine.core.clock import to_datetime
 from engine.core.errors import InvalidDocument
 from engine.core.ids import JobId, repair_id
 from engine.model.runs.repair import Repair
+from engine.state.job_graph import with_downstream
 from engine.state.messages.repairs import CancelRepair, StartRepair
 from tests.simulation.days.model import Request, Warehouse
 from tests.simulation.days.node import SteppedNode

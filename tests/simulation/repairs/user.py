@@ -16,7 +16,6 @@ from app.features.pauses.writes import PauseWrites
 from app.features.work.candidates import Selection
 from app.features.work.planning import RepairPlan, RepairPlanner
 from app.features.work.schemas import RepairRequest
-from app.features.work.selection import with_downstream
 from app.features.workflows.resume import ResumePlanner
 from app.writes.gate import Gate
 from app.writes.refused import known_job
@@ -27,6 +26,7 @@ from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection
 from engine.model.runs.repair import Repair
 from engine.model.workflows.workflow_document import as_job
+from engine.state.job_graph import with_downstream
 from engine.state.messages.redrives import StartRedrive
 from engine.state.messages.repairs import StartRepair
 from tests.simulation.mixes.history import MemoryHistory
