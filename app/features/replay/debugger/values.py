@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
-from analytics.replay.expression import KEYWORDS
 from analytics.replay.frames import variables_of
 from analytics.replay.view import ReplayView
 from app.features.replay.debugger.wire import Json
@@ -142,7 +141,7 @@ def _accessor(key: str | int) -> str:
     >>> _accessor("url"), _accessor("X-Team"), _accessor(0)
     ('.url', '["X-Team"]', '[0]')
     """
-    if isinstance(key, str) and _PLAIN.fullmatch(key) and key not in KEYWORDS:
+    if isinstance(key, str) and _PLAIN.fullmatch(key):
         return f".{key}"
     return f"[{json.dumps(key, ensure_ascii=False)}]"
 
