@@ -223,11 +223,11 @@ def _comparable_detail(recording: Recording, step: Step) -> Mapping[str, Any]:
     if step.kind == "response" and not step.workflow_step:
         detail["body"] = recording.attempt(step.attempt).response
     if isinstance(body := detail.get("body"), str):
-        detail["body"] = parse_json_body(body)
+        detail["body"] = _parse_json_body(body)
     return detail
 
 
-def parse_json_body(body: str) -> Any:
+def _parse_json_body(body: str) -> Any:
     """Return a body as an object if it is a JSON object, so that it is compared by member."""
     if body[:1] != "{":
         return body

@@ -29,7 +29,6 @@ from app.api.deps import confirm_read, services_of
 from app.api.envelope import documents, errors, json_body
 from app.api.problems import Reply, answer, encode, fetched, not_found
 from app.api.routing import ApiRouter
-from app.features.replay.differences import ranked_differences
 from app.features.replay.loading import load_recorded_run
 from app.features.replay.recordings import RecentRecordings, recent_recordings
 from app.features.replay.schemas import (
@@ -141,12 +140,11 @@ async def export_player(
 async def compare_executions(
     request: Request, execution_id: str, other: str
 ) -> Reply[ExecutionsCompared]:
-    """Compare two runs side by side and list their differences, most important first."""
+    """Align the recorded steps of two runs, and find the first one that differs."""
     left, right = await _recording(request, execution_id), await _recording(request, other)
     compared = await run_in_threadpool(compare, left, right)
     sides = {"left": dict(left.execution), "right": dict(right.execution)}
-    ranked = {"differences": await run_in_threadpool(ranked_differences, left, right)}
-    return fetched(request, cast("ExecutionsCompared", sides | ranked | compared.document()))
+    return fetched(request, cast("ExecutionsCompared", sides | compared.document()))
 
 
 @router.post(

@@ -165,11 +165,6 @@ def _comparison_lines(data: types.ExecutionsCompared) -> Iterator[str]:
     sides = [data["left"], data["right"]]
     yield "   ".join(f"{side['id']} ({side['status']})" for side in sides)
     yield ""
-    # Nodes of earlier releases do not rank the differences.
-    if main := [row for row in data.get("differences", []) if row["group"] != "detail"]:
-        for row in main:
-            yield f"{row['label']}: {excerpt(row['left'])} / {excerpt(row['right'])}"
-        yield ""
     head = ["", "ATTEMPT", "STEP", "LEFT", "RIGHT", "SLOWER", "DIFFERENCE"]
     first = data["first_difference"]
     first_row = first["row"] if first is not None else None

@@ -98,20 +98,6 @@ class ReplayPlace(ResponseModel):
     around: list[ReplayStepShort]
 
 
-class RunDifference(ResponseModel):
-    """A value that differs between the last attempts of two runs. A missing value is null."""
-
-    id: str
-    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
-    label: str
-    group: Literal["cause", "result", "detail"]
-    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
-    left: Any
-    right: Any
-    step: int | None
-    """The number of the step at which the left run recorded the value."""
-
-
 class ExecutionsCompared(ResponseModel):
     """A side-by-side comparison of two runs.
 
@@ -120,8 +106,6 @@ class ExecutionsCompared(ResponseModel):
 
     left: dict[str, Any]
     right: dict[str, Any]
-    differences: NotRequired[list[RunDifference]]
-    """Up to 100 differences, starting with those most likely to explain a failure."""
     rows: list[dict[str, Any]]
     first_difference: dict[str, Any] | None
     differing: int

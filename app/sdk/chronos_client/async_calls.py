@@ -1579,7 +1579,7 @@ class AsyncExecutions(AsyncAsking):
         return result
 
     async def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
-        """Compare two runs side by side and list their differences, most important first."""
+        """Align the recorded steps of two runs, and find the first one that differs."""
         result: types.ExecutionsCompared = await self._asks(
             "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
         )

@@ -1545,7 +1545,7 @@ class Executions(Asking):
         return result
 
     def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
-        """Compare two runs side by side and list their differences, most important first."""
+        """Align the recorded steps of two runs, and find the first one that differs."""
         result: types.ExecutionsCompared = self._asks(
             "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
         )

@@ -3895,8 +3895,6 @@ class ExecutionsCompared(TypedDict):
 
     left: dict[str, Any]
     right: dict[str, Any]
-    differences: NotRequired[list[RunDifference]]
-    """Up to 100 differences, starting with those most likely to explain a failure."""
     rows: list[dict[str, Any]]
     first_difference: dict[str, Any] | None
     differing: int
@@ -10421,20 +10419,6 @@ class RunContext(TypedDict):
     """The run that this run repeats, directly or through other repeats."""
     requested_by: str
     """The user or API key that asked for this repeat."""
-
-
-class RunDifference(TypedDict):
-    """A value that differs between the last attempts of two runs. A missing value is null."""
-
-    id: str
-    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
-    label: str
-    group: Literal["cause", "result", "detail"]
-    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
-    left: Any
-    right: Any
-    step: int | None
-    """The number of the step at which the left run recorded the value."""
 
 
 class RunFile(TypedDict):

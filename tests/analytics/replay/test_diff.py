@@ -96,3 +96,13 @@ def test_long_recordings_that_share_nothing_are_aligned() -> None:
         return assemble({"id": "x"}, [], [row] * 5000)
 
     assert len(compare(made("request"), made("response")).rows) == 10_001
+
+
+def test_the_order_of_parallel_steps_is_no_difference() -> None:
+    def workflow(run: str, *names: str) -> dict[str, Any]:
+        steps = (step("response", 1, workflow_step=name, execution_id=run) for name in names)
+        return execution(attempt(1, *steps))
+
+    assert (
+        compare_executions(workflow("exe_1", "a", "b"), workflow("exe_2", "b", "a")).first is None
+    )

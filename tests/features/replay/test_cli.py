@@ -144,7 +144,6 @@ def test_two_executions_are_compared(run: Run, served_api_node: ApiNode) -> None
     )
     assert worse.exit_code == 1
     assert "first difference: attempt 1, outcome" in worse.stdout
-    assert worse.stdout.splitlines()[2] == "Outcome: success / failed"
     assert json.loads(run("replay", "compare", first, second, "-o", "json").stdout)["rows"]
 
 
