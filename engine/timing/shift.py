@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Collection
+from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -55,40 +56,6 @@ class _Expression(NamedTuple):
             for unit, part in self.parts
         )
         return f"cron({text})" if self.is_wrapped else text
-
-
-def shifted(timing: Timing, minutes: int) -> Timing | None:
-    """Return schedule settings whose fire times are `minutes` later on the wall clock.
-
-    >>> shifted(Timing(text="0 2,4 * * *"), 20).text, shifted(Timing(text="@daily"), 75).text
-    ('20 2,4 * * *', '15 1 * * *')
-    >>> shifted(Timing(text="50 23 * * *"), 15), shifted(Timing(text="@every 1h"), 5)
-    (None, None)
-
-    Returns:
-        None if no cron expression can express that: for `@every`, `@at` and `H`, if a fire time
-        would move to another day, or if only some fire times would move into the next hour.
-    """
-    if minutes == 0:
-        return timing
-    expression = _expression_of(timing)
-    if minutes < 0 or expression is None:
-        return None
-    fields = expression.fields
-    later = [value + minutes for value in values_of(fields.minutes)]
-    carry = later[0] // 60
-    if later[-1] // 60 != carry:
-        return None
-    hours = values_of(fields.hours)
-    if carry and (len(hours) == 24 or hours[-1] + carry > 23):
-        return None
-    changes = {MINUTE: [value % 60 for value in later]}
-    if carry:
-        changes[HOUR] = [hour + carry for hour in hours]
-    after = timing._replace(text=expression.text_with(changes))
-    result = _expression_of(after)
-    # A leading star determines how daylight saving changes are handled, which must not change.
-    return after if result and result.fields.is_fixed == fields.is_fixed else None
 
 
 def hours_of(timing: Timing) -> list[int] | None:
@@ -189,6 +156,7 @@ def _text_with_times(expression: _Expression, times: list[int]) -> str:
     return expression.text_with(changes) if times and is_possible and has_fields else ""
 
 
+@lru_cache(1_024)  # a plan asks for each delay of each job
 def _expression_of(timing: Timing) -> _Expression | None:
     """Parse a schedule that is a single cron expression without `H`; return None for any other."""
     text = timing.text.strip()

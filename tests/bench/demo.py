@@ -6,14 +6,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from analytics.advice.advisor import recommend
-from analytics.advice.balance import balance
 from analytics.advice.insights import weekend_insights
 from analytics.advice.slots import score_slots
 from analytics.anomaly_detection import watch
 from analytics.demo import facts
 from engine.core.clock import DAY_US
 from tests.bench.table import Row
-from tests.kit.demo import demo_outages, demo_runs, planned
+from tests.kit.demo import demo_outages, demo_runs
 from tests.kit.past import demo_job_runs, history_of
 from tests.kit.runs import noise
 
@@ -25,7 +24,6 @@ NOISE_RUNS: Final = 1_000
 def demo() -> Iterator[Row]:
     """Report one row per pattern, analyzing a history that ends on 2026-11-26."""
     yield _best_hour()
-    yield _herd()
     yield _drift()
     yield _dependency()
     yield _weekend()
@@ -40,15 +38,6 @@ def _best_hour() -> Row:
     return Row(
         f"`{job.name}`: best / worst hour; recommendation",
         f"{slots[0].hour:02}:00 / {slots[-1].hour:02}:00; {found[0].title if found else 'none'}",
-    )
-
-
-def _herd() -> Row:
-    plan = balance([planned(job) for job in facts.JOBS], END)
-    outside = sum(move.minutes * 60_000_000 > move.job.window_us for move in plan.moves)
-    return Row(
-        "the herd at 02:00: starts in its busiest minute before / after; moves outside a window",
-        f"{plan.peak_before} / {plan.after.max(initial=0)}; {outside} of {len(plan.moves)}",
     )
 
 

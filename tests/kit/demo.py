@@ -7,18 +7,15 @@ from functools import cache
 
 import numpy as np
 
-from analytics.advice.balance import BalancedJob
 from analytics.anomaly_detection import runs_needed
 from analytics.anomaly_groups import by_group
 from analytics.demo import facts
 from analytics.demo.generator import synthetic_history
 from analytics.models.runs import Runs
 from analytics.shared_failures import shared_failures
-from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.history.export.reader import FailureRow
 from engine.model.runs.finished_run import FinishedRun
-from engine.timing.parse import Timing
 
 _history = cache(synthetic_history)
 
@@ -44,18 +41,6 @@ def demo_runs(name: str, end_us: Instant, upto_us: Instant | None = None) -> Run
         failed=np.array([run.status == "failed" for run in runs]),
         attempts=np.ones(len(runs), dtype=np.int64),
         version=np.ones(len(runs), dtype=np.int64),
-    )
-
-
-def planned(job: facts.DemoJob, window: str | None = None) -> BalancedJob:
-    """Return a demo job as input for the balancer, optionally with another window."""
-    return BalancedJob(
-        id=job.name,
-        name=job.name,
-        version=1,
-        timing=Timing(text=job.schedule),
-        window_us=parse_duration(job.window if window is None else window),
-        usual_us=job.duration_s * 1e6,
     )
 
 

@@ -16,7 +16,7 @@ from engine.timing.cron import DstPolicy
 from engine.timing.explain import explain
 from engine.timing.interval import shortest_interval
 from engine.timing.parse import Timing, schedule_of
-from engine.timing.shift import shifted
+from engine.timing.shift import moved
 from tests.kit.jobs import spec
 
 DAY_US = 86_400_000_000
@@ -75,7 +75,7 @@ def test_other_features_read_the_interval():
     assert explain(timing) == "Every 2 weeks on Friday at 09:00, starting 2027-01-08, Europe/Berlin"
     assert "; also every 2 weeks" in explain(Timing(f"@monthly; {FRIDAYS}"))
     assert shortest_interval(schedule_of(timing)) // DAY_US in (13, 14)
-    assert shifted(timing, 5) is None
+    assert moved(timing, range(24), 300) is None
     heartbeat = spec(schedule=FRIDAYS, webhook=None, dispatch={"type": "heartbeat"})
     assert period_of(heartbeat, schedule_of(timing)) is None
     skipped = schedule_of(Timing("@every 1w from 2027-03-21 02:30", "Europe/Berlin"))

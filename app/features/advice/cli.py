@@ -223,7 +223,7 @@ def balance(
         if undo:
             _show_result(client.balance.undo({"batch": undo}), output)
         elif apply:
-            chosen = [{"id": job_id} for job_id in job] if job else None
+            chosen: list[types.JobToBalance] | None = [{"id": ref} for ref in job] if job else None
             done = client.balance.apply(
                 {"jobs": chosen, "switched_off": switched_off, "namespace": namespace}
             )

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections import deque
 from functools import partial
-from pathlib import Path
 from typing import Final
 
 from fastapi import Depends
@@ -24,7 +21,7 @@ from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document, undoable_batches
 from app.features.advice.job_load import demand_of, machine_of, main_machine, with_steps
 from app.features.advice.observed_order import likely_upstreams
-from app.features.advice.plan_cache import PlanCache
+from app.features.advice.plan_cache import JOBS_MAX, NightPlanner, PlanCache
 from app.features.advice.plan_moves import (
     MOVE_KINDS,
     apply_plan,
@@ -45,9 +42,7 @@ from app.features.advice.plan_schemas import (
 from app.features.advice.planned_week import FIRES_MAX, PlannedWeek
 from app.features.advice.schemas import BalanceDone
 from app.features.executions.queries import catch_up
-from app.node.context import NodeContext
 from app.node.services import Services
-from app.node.worker_process import WorkerProcess
 from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
@@ -65,9 +60,7 @@ router = ApiRouter(
     prefix="/api/v1/night", needs="job:read", tags=["night"], dependencies=[Depends(confirm_read)]
 )
 
-TASK: Final = "analytics.planning.planner:serve"
 _PARTIAL_VIEW: Final = "The load of jobs that you may not see is not counted."
-JOBS_MAX: Final = 5_000
 
 
 @router.post("/plan", responses=errors(400, 404, 503), openapi_extra=json_body(NightRequest))
@@ -127,30 +120,13 @@ async def read_night(request: Request, batch: str) -> Reply[NightOutcome]:
     return fetched(request, await run_in_threadpool(_outcome, services, versions))
 
 
-class _Planner:
-    """Makes one plan at a time. It keeps the latest, so that a preview is what gets applied."""
-
-    def __init__(self, _node: NodeContext):
-        self._lock = asyncio.Lock()
-        self._latest: deque[tuple[Night, NightPlan]] = deque(maxlen=4)
-
-    async def plan(self, night: Night) -> NightPlan:
-        async with self._lock:
-            if known := next((plan for other, plan in self._latest if other == night), None):
-                return known
-            async with WorkerProcess(TASK, NightPlan, Path(), nice=5) as worker:
-                ((plan,),) = [batch async for batch in worker.request(night)]
-            self._latest.append((night, plan))
-            return plan
-
-
 async def _make_plan(
     services: Services, body: NightRequest, selected: list[Job], pinned: set[str]
 ) -> PlannedNight:
     await catch_up(services)
     week = await run_in_threadpool(PlannedWeek, services, selected, body, pinned)
     night = await run_in_threadpool(week.night)
-    plan = await services.context.get(_Planner).plan(night)
+    plan = await services.context.get(NightPlanner).plan(night)
     document = await run_in_threadpool(_plan_document, services, week, night, plan, body)
     document["dependencies"] = await run_in_threadpool(_offers, services, week, night, selected)
     return document

@@ -1,20 +1,43 @@
-"""Caches plans of the night, which take seconds to make, for requests that allow it."""
+"""Makes plans of the night in a helper process, and caches them, because each takes seconds."""
 
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Awaitable, Callable
+from pathlib import Path
 from typing import Final
 
+from analytics.planning.night import Night, NightPlan
 from app.features.advice.plan_schemas import NightRequest, PlannedNight
 from app.node.context import NodeContext
 from app.node.services import Services
+from app.node.worker_process import WorkerProcess
 from engine.core.clock import HOUR_US
 from engine.core.ids import Instant
 from engine.guard.visibility import visibility_of
 
+TASK: Final = "analytics.planning.planner:serve"
+JOBS_MAX: Final = 5_000
 MAX_AGE_US: Final = HOUR_US
 PLANS_MAX: Final = 16
+
+
+class NightPlanner:
+    """Makes one plan at a time. It keeps the latest, so that a preview is what gets applied."""
+
+    def __init__(self, _node: NodeContext):
+        self._lock = asyncio.Lock()
+        self._latest: deque[tuple[Night, NightPlan]] = deque(maxlen=4)
+
+    async def plan(self, night: Night) -> NightPlan:
+        async with self._lock:
+            if known := next((plan for other, plan in self._latest if other == night), None):
+                return known
+            async with WorkerProcess(TASK, NightPlan, Path(), nice=5) as worker:
+                ((plan,),) = [batch async for batch in worker.request(night)]
+            self._latest.append((night, plan))
+            return plan
 
 
 class PlanCache:

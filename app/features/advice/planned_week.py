@@ -50,7 +50,6 @@ from engine.timing.shift import moved, times_of_day
 from engine.timing.zones import find_zone
 
 FIRES_MAX: Final = SLOTS // 5
-OPTIONS_MAX: Final = 60
 DISTANCE_MAX: Final = 4 * 60
 HISTORY_US: Final = 90 * DAY_US
 
@@ -78,6 +77,9 @@ class PlannedWeek:
         starting_after_finish: the selected jobs that start after `finish_by`, and so have no part
             in that deadline.
     """
+
+    _options_max = 60
+    """About how many start times are tried for a job. Without the solver, more are affordable."""
 
     def __init__(
         self,
@@ -557,7 +559,7 @@ class PlannedWeek:
         elif self._request.finish_by and not job.spec.window_us and len(times_s) == 1:
             left = (minute_of(self._request.finish_by) - times_s[0] // 60) % DAY
             delays = range(left if left <= DAY // 2 else 0)
-        step = next(n for n in (1, 2, 3, 5, 10, 15, 30) if len(delays) <= n * OPTIONS_MAX + 1)
+        step = next(n for n in (1, 2, 3, 5, 10, 15, 30) if len(delays) <= n * self._options_max + 1)
         return [
             delay
             for delay in delays

@@ -343,12 +343,17 @@ class BalancePlan(ResponseModel):
     batches: list[BalanceBatch]
 
 
+class JobToBalance(ApiModel):
+    """A job to move. If the version that the user saw is omitted, any version is accepted."""
+
+    id: str
+    version: int | None = None
+
+
 class BalanceRequest(ApiModel):
     """A request to apply a balancing plan, for all jobs or for the listed job versions."""
 
-    jobs: list[dict[str, Any]] | None = None
-    """Jobs to move, each as {"id": ..., "version": ...}. If the version is omitted, any version is
-    accepted."""
+    jobs: list[JobToBalance] | None = None
     switched_off: bool = False
     namespace: str | None = None
 

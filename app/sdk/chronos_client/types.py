@@ -808,10 +808,7 @@ class BalancePlan(TypedDict):
 class BalanceRequest(TypedDict):
     """A request to apply a balancing plan, for all jobs or for the listed job versions."""
 
-    jobs: NotRequired[list[dict[str, Any]] | None]
-    """Jobs to move, each as {"id": ..., "version": ...}. If the version is omitted, any version
-    is accepted.
-    """
+    jobs: NotRequired[list[JobToBalance] | None]
     switched_off: NotRequired[bool]
     namespace: NotRequired[str | None]
 
@@ -5810,6 +5807,13 @@ class JobCaptureRequest(TypedDict):
 
     job: str
     """The job, by ID or as namespace/name."""
+
+
+class JobToBalance(TypedDict):
+    """A job to move. If the version that the user saw is omitted, any version is accepted."""
+
+    id: str
+    version: NotRequired[int | None]
 
 
 class JobTrends(TypedDict):

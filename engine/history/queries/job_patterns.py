@@ -40,11 +40,6 @@ def starts_by_minute(history: Readable, since_us: Instant) -> dict[int, int]:
     return dict(fetch_all(history, sql("starts_by_minute"), {"since": since_us}))
 
 
-def usual_durations(history: Readable, since_us: Instant) -> dict[JobId, float]:
-    """Return the median duration of each job's regular runs since `since_us`, in ms."""
-    return dict(fetch_all(history, sql("usual_durations"), {"since": since_us}))
-
-
 class RunSpan(NamedTuple):
     """When a run was running, and its mean number of cores and its peak memory in GiB."""
 

@@ -8,9 +8,13 @@ from engine.core.clock import DAY_US, MINUTE_US
 from engine.timing import shift
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing
-from engine.timing.shift import hours_of, keeps_window, shifted
+from engine.timing.shift import hours_of, keeps_window
 
 WINTER = 20_820 * DAY_US  # 2027-01-02
+
+
+def shifted(timing: Timing, minutes: int) -> Timing | None:
+    return shift.moved(timing, range(24), 60 * minutes)
 
 
 @pytest.mark.parametrize(
@@ -23,7 +27,6 @@ WINTER = 20_820 * DAY_US  # 2027-01-02
         ("30 23 * * *", 31, None),
         ("30 * * * *", 31, None),
         ("* * * * *", 1, None),
-        ("*/30 2 * * *", 5, None),
         ("H 2 * * *", 5, None),
         ("@at 2027-01-01T09:00:00Z", 5, None),
     ],

@@ -13,7 +13,7 @@ from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.explain import explain
 from engine.timing.parse import Timing, parse_schedule, schedule_of
-from engine.timing.shift import hours_of, shifted
+from engine.timing.shift import hours_of, moved
 from tests.kit.jobs import DAY, SECOND, spec
 
 
@@ -80,4 +80,4 @@ def test_errors_name_the_expression(fields: dict[str, str], message: str) -> Non
 
 def test_several_schedules_are_not_moved() -> None:
     job = spec(schedule="0 1 * * *; @weekly")
-    assert (shifted(job.timing, 5), hours_of(job.timing)) == (None, None)
+    assert (moved(job.timing, range(24), 300), hours_of(job.timing)) == (None, None)

@@ -198,8 +198,8 @@ async def test_job_changed_since_the_plan_is_skipped(
     ("path", "body", "field"),
     [
         ("apply", {"jobs": 3}, "jobs"),
-        ("apply", {"jobs": [{"version": 1}]}, "jobs[0].id"),
-        ("apply", {"jobs": [{"id": "job_a", "version": "1"}]}, "jobs[0].version"),
+        ("apply", {"jobs": [{"version": 1}]}, "jobs.0.id"),
+        ("apply", {"jobs": [{"id": "job_a", "version": "1"}]}, "jobs.0.version"),
         ("apply", {"switched_off": "yes"}, "switched_off"),
         ("apply", {"every": True}, "every"),
         ("undo", {"batch": "last"}, "batch"),
