@@ -53,6 +53,7 @@ class ClusterHealth:
             *node.settings.alarms,
             *health.suspension_alarms(view),
             *health.limit_alarms(view),
+            *health.upgrade_alarms(view),
             *health.calendar_alarms(view, namespaces, now_us),
             *self._feature_alarms(namespaces),
         ]

@@ -184,9 +184,9 @@ class Control:
             gauges["chronos_certificate_expiring"] = float(self.clock.now_us() >= expiry.warning_us)
         return gauges
 
-    def history_range(self, after: int, upto: int, schema: int) -> bytes:
+    def history_range(self, after: int, upto: int) -> bytes:
         self.history.wait_for(upto, ROWS_WAIT_S)
-        return self.history.export_range(after, upto, schema=schema)
+        return self.history.export_range(after, upto)
 
     def peer_tokens(self) -> tuple[str, ...]:
         return tuple(self.tokens)

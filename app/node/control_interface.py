@@ -82,7 +82,7 @@ class NodeControl(Protocol):
         """Return the gauges of the history and the TLS certificate, by metric name."""
         ...
 
-    def history_range(self, after: int, upto: int, schema: int) -> bytes:
+    def history_range(self, after: int, upto: int) -> bytes:
         """Return the history rows of log entries (after, upto], in a peer's schema version."""
         ...
 

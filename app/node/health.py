@@ -389,6 +389,19 @@ def _can_write_file(probe: Path) -> bool:
     return True
 
 
+def upgrade_alarms(view: View) -> Iterator[Alarm]:
+    """Yield an alarm for each job whose behavior an upgrade has changed, until it is edited."""
+    for job, changes in view.jobs_changed_by_upgrade():
+        name = f"{job.namespace}/{job.name}"
+        yield Alarm(
+            AlarmCode.JOB_BEHAVIOR_CHANGED,
+            f"{name} behaves differently since the upgrade: {'; '.join(changes)}. Check the job; "
+            "any edit of it, even of its description, ends this alarm",
+            name,
+            job.namespace,
+        )
+
+
 def calendar_alarms(view: View, namespaces: NamespaceSet, now: Instant) -> Iterator[Alarm]:
     """Yield an alarm for each calendar whose holidays run out while an enabled job uses it."""
     for calendar in view.calendars():

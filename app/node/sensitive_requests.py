@@ -9,12 +9,11 @@ import msgspec
 from msgspec import UNSET, structs
 
 from engine.core.memory_budget import BUDGET, LARGE_BYTES
-from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request
+from engine.dispatch.dispatcher import Request
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.hidden_commands import command_passwords
 from engine.model.jobs.job import Job
 from engine.model.jobs.success_condition import FALSE_CONDITION
@@ -26,7 +25,6 @@ from engine.model.runs.report import NO_REPORT
 from engine.model.runs.sealed import Masked
 from engine.model.workflows.step_output import (
     NestedTooDeeply,
-    output_text,
     parse_output,
     typed_output,
     unavailable,
@@ -89,8 +87,6 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
             # A step that is repeated on its own passes its outputs to a later resume.
             return structs.replace(result, output=bundled(named, result.output, None))
         return result
-    if workflow.keeps(Behavior.RESPONSE_IS_STEP_OUTPUT):
-        result = _with_response_as_output(request, result)
     result = _within_memory_budget(view, run, result)
     step, graph, output = run.part.node, graph_of(workflow), result.output or result.response
     stored, found = output, list[str]()
@@ -128,18 +124,6 @@ def _within_memory_budget(view: View, run: Execution, result: AttemptResult) -> 
             if root.trigger.has_fire_time and (reason := BUDGET.refusal(workflow.namespace, size)):
                 return structs.replace(result, output=unavailable(f"was not stored: {reason}"))
     return result
-
-
-def _with_response_as_output(request: Request, result: AttemptResult) -> AttemptResult:
-    """Make a step's response its output, as in 0.1.0, unless the response was truncated."""
-    if not (result.output and result.response):
-        return result
-    if request.job.spec.protocol in ("sql", "grpc"):  # their typed outputs have another form
-        is_whole = len(result.response.encode()) < STEP_RESPONSE_MAX
-    else:
-        text, unavailable_reason = output_text(result.output)
-        is_whole = not unavailable_reason and len(result.response) >= len(text)
-    return structs.replace(result, output=result.response) if is_whole else result
 
 
 def _named_outputs(result: AttemptResult, sent: tuple[str, ...]) -> dict[str, Masked]:

@@ -5,13 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from msgspec import structs
-
 from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.job_checks import job_warnings, surprising_fields
 from app.writes.policies import add_warning, warn
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.job import Job, JobSpec, unsaved_job
@@ -57,16 +54,14 @@ class JobParser:
                 reason = f"the input {declared.name} has a default that looks like a declaration"
                 hint = "declare inputs in a list, such as [{name: day, type: date}]"
                 warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
-        if spec.catch_up_us and spec.labels and not _limits_worker_waits(spec, stored):
+        if spec.catch_up_us and spec.labels and unsaved_job(spec).max_wait_us is None:
             reason = "catch_up_window does not limit how long a run waits for a worker"
             warn(spec, Problem("catch_up_window", reason, "set the command's max_wait for that"))
         if spec.is_workflow or not (stored or spec.has_expressions):
             return spec, enabled
-        if Behavior.EXPRESSIONS_ARE_TEXT in spec.compatibility and not spec.has_expressions:
-            return spec, enabled
         if not spec.has_expressions and evaluates_expressions(spec, None):
-            reason = "runs without inputs or an event send ${{ ... }} as text, as in release 0.1.2"
-            hint = "once all nodes are upgraded, edit the request or declare inputs"
+            reason = "runs without inputs or an event still send ${{ ... }} as text"
+            hint = "to evaluate it, edit the request or declare inputs"
             warn(spec, Problem("inputs", reason, hint))
         elif spec.inputs or (enabled and spec.has_schedule):
             for name in undeclared_inputs(spec):
@@ -106,8 +101,3 @@ class JobParser:
     def warn_about_machine(self, spec: JobSpec) -> None:
         for field, text in job_warnings(self._view, spec, self._defaults.machine):
             add_warning("job", (spec.namespace, ""), field, text)  # once for all jobs of an import
-
-
-def _limits_worker_waits(spec: JobSpec, stored: Job | None) -> bool:
-    job = structs.replace(stored, spec=spec) if stored else unsaved_job(spec)
-    return job.max_wait_us is not None

@@ -239,8 +239,6 @@ class Jobs:
         check_rename_has_effect(self._view, job, document)
         if refers_to_template(document):
             document, secrets = await asyncio.to_thread(self.fill_template, document, job, actor)
-        if shared is not None and "compatibility" not in job.spec.set_by_upgrade:
-            document = {"compatibility": [], **document}  # another region omits an empty list
         spec, enabled = self._parser.parse(document, job)
         if shared is None:
             check_command_passwords(spec, job)

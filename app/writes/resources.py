@@ -323,13 +323,7 @@ class Resources:
             refs=written.refs,
             if_version=if_version,
             own={KEY: new_bin_key()} if written.kind == BIN and stored is None else None,
-            previous_version=0 if stored else self._earlier_version(written),
         )
-
-    def _earlier_version(self, written: ValidatedResource) -> int:
-        """Return the version of the earlier release's saved query that a document replaces."""
-        earlier = self._view.saved_query(written.name) if written.kind == "query" else None
-        return earlier.version if earlier and earlier.namespace == written.namespace else 0
 
     async def roll_back(
         self,

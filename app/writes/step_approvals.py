@@ -7,7 +7,6 @@ from typing import Final
 
 from app.writes.refused import Refused
 from engine.guard.caller import Caller
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import Job
 from engine.model.references import approver_keys
 from engine.model.resource import key_of
@@ -35,15 +34,15 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
     names = [name for name in approvers if set(approver_keys(name)).isdisjoint(deleted)]
     teams = filter(None, (view.resource(key_of("team", "", name)) for name in names))
     people = {member for team in teams for member in team.body.get("members", ())}
-    if approvers and people.union(names).isdisjoint(_names_of(view, workflow, actor)):
+    if approvers and people.union(names).isdisjoint(_names_of(view, actor)):
         message = f"the step {node} must be approved by {', '.join(approvers)}, and not by {actor}"
         if deleted:
             message += "; an approver was deleted, and counts again only if it is removed and added"
         raise Refused("FORBIDDEN", message)
 
 
-def _names_of(view: View, workflow: Job, actor: str) -> Iterator[str]:
-    """Yield the caller's name, and for a service client also its name in release 0.1.0."""
+def _names_of(view: View, actor: str) -> Iterator[str]:
+    """Yield the caller's name, and for a service client also its name without `client:`."""
     yield actor
     if (identity := view.identity(actor)) and identity.alias:
         yield identity.alias
@@ -52,7 +51,7 @@ def _names_of(view: View, workflow: Job, actor: str) -> Iterator[str]:
         return
     # A freely chosen client ID may be the name of a person who has not logged in yet.
     is_chosen = actor.partition(":")[2] == former and not former.startswith(OKTA_ID_PREFIX)
-    if not is_chosen or workflow.keeps(Behavior.APPROVERS_BY_CLIENT_NAME):
+    if not is_chosen:
         yield former
 
 

@@ -80,6 +80,7 @@ class AlarmCode(StrEnum):
     CRONTAB_CHANGED = "crontab_changed", f"{_HELP}#jobs-and-workers"
     CRONTABS_NOT_WATCHED = "crontabs_not_watched", f"{_HELP}#jobs-and-workers"
     JOB_NOT_SCHEDULED = "job_not_scheduled", f"{_HELP}#jobs-and-workers"
+    JOB_BEHAVIOR_CHANGED = "job_behavior_changed", f"{_HELP}#jobs-and-workers"
     CALENDAR_EXPIRING = "calendar_expiring", f"{_HELP}#jobs-and-workers"
     LIMIT_REACHED = "limit_reached", f"{_HELP}#jobs-and-workers"
     EXPERIMENT_FAILED = "experiment_failed", f"{_HELP}#jobs-and-workers"

@@ -18,7 +18,6 @@ from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.repair import Repair
-from engine.model.saved_query import SavedQuery
 from engine.model.workflows.workflow import jobs_run_by
 
 
@@ -96,10 +95,6 @@ class StateLookup(Protocol):
 
     def incident(self, identity: str) -> Incident | None:
         """Return an incident by its id, or None."""
-        ...
-
-    def saved_query(self, name: str) -> SavedQuery | None:
-        """Return a saved query by its name, or None."""
         ...
 
     def resource(self, key: str) -> Resource | None:

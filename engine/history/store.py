@@ -319,23 +319,16 @@ class History:
 
     # ---- backfill --------------------------------------------------------------------------------
 
-    def export_range(
-        self,
-        after: int,
-        upto: int,
-        rows_max: int = transfer.ROWS_MAX,
-        schema: int = transfer.SCHEMA,
-    ) -> bytes:
+    def export_range(self, after: int, upto: int, rows_max: int = transfer.ROWS_MAX) -> bytes:
         """Return the packed rows of the log entries after `after`, to send to a peer.
 
-        The range ends at `upto` or after about `rows_max` rows. `schema` is the peer's schema
-        version.
+        The range ends at `upto` or after about `rows_max` rows.
 
         Raises:
             CorruptData: `upto` is above the watermark; request a shorter range.
         """
         with self.cursor() as cursor:
-            return transfer.pack(cursor, after, upto, self.watermark, rows_max, schema)
+            return transfer.pack(cursor, after, upto, self.watermark, rows_max)
 
     def import_range(self, data: bytes) -> None:
         """Store a peer's history rows and advance the watermark (last log index) atomically.

@@ -17,7 +17,6 @@ from msgspec import UNSET, UnsetType, field
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
-from engine.model.former_incident_keys import identity_from_key
 from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.workflows.workflow import is_step, workflow_id
 
@@ -150,12 +149,12 @@ class Incident(Record, frozen=True, kw_only=True):
     mail_output: str | bool | UnsetType = UNSET
     """Set as in the job if this only holds the messages with what a run printed."""
     recorded_identity: IncidentIdentity | UnsetType = UNSET
-    """Unset if the incident was opened below log level 7. Read `identity` instead."""
+    """Unset in an older incident that has not been migrated yet. Read `identity` instead."""
 
     @property
     def identity(self) -> IncidentIdentity:
         """The problem that the incident is about."""
-        return self.recorded_identity or identity_from_key(self.key, self.affected or self.jobs)
+        return self.recorded_identity or IncidentIdentity(topic=Topic.OTHER, subject=self.key)
 
     @property
     def is_shared(self) -> bool:

@@ -40,6 +40,10 @@ def key_of(kind: str, namespace: str, name: str) -> str:
     return f"{kind}/{namespace}/{name}"
 
 
+KEEPS_NAME: Final = "keeps_name"
+"""In `Resource.own`, marks a saved query that may be older than the built-in one of its name."""
+
+
 class Resource(Record, frozen=True, kw_only=True):
     """A stored resource: the user's document without its default values.
 

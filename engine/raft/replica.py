@@ -136,7 +136,10 @@ class Replica:
             return Rejected(code="INVALID_JSON", message=f"not a log entry: {error}")
         self.tail.add(Line(index, entry.at, raw))
         with self.lock:
+            level = self._state.level
             committed = apply(self._state, index, entry)
+            if self._state.level != level:  # a migration has no events
+                self.view.record_change(jobs=True, resources=True)
             if committed.events:
                 kinds = committed.event_types
                 self.view.record_change(

@@ -15,9 +15,7 @@ from engine.core.clock import SECOND_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId, Instant, work_id
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.events.event import without_defaults
 from engine.model.expressions.errors import ExpressionError
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.coverage import dates_of_run
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, Trigger
@@ -65,8 +63,6 @@ def variables_of(
     }
     if texts:
         events = [msgspec.json.decode(text) for text in texts]
-        if job.keeps(Behavior.EVENTS_WITHOUT_DEFAULTS):
-            events = [*map(without_defaults, events)]
         values |= {"event": events[-1], "events": events}
     inputs = {name: sealer.open(stored) for name, stored in context.inputs.items()}
     return Variables(values, shown).with_value("inputs", combined(inputs))

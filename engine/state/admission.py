@@ -33,6 +33,7 @@ from engine.state.dependencies import check_dependencies, with_upstream_outputs
 from engine.state.levels import Rules
 from engine.state.machines import why_missed
 from engine.state.messages.executions import Skip
+from engine.state.migrations.behaviors import worker_wait_us
 from engine.state.pause_index import pauses_for
 from engine.state.run_queue import competing_runs, runs_ahead, waits_in_turn
 from engine.state.slots import acquire_slots, apply_rate_quota, capacity_for, is_bounded
@@ -231,7 +232,7 @@ def wait_limit_us(job: Job, run: Execution, rules: Rules) -> int | None:
     if run.trigger is not Trigger.SCHEDULE or run.started_us:
         return None
     if run.wait_reason is Reason.WORKER and rules.limits_worker_waits_separately:
-        return job.max_wait_us
+        return worker_wait_us(job)
     is_limited = run.wait_reason in (Reason.WORKER, Reason.PAUSE, Reason.POLICY)
     return job.spec.catch_up_us if is_limited else None
 

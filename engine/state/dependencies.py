@@ -26,6 +26,7 @@ from engine.model.jobs.requirements import (
 from engine.model.runs.context import RunContext
 from engine.model.runs.execution import Execution, Status
 from engine.model.runs.work import WorkRecord, unscheduled_work
+from engine.state.migrations.behaviors import Behavior, keeps
 from engine.state.migrations.conversion import released_timeline
 from engine.state.repeats import open_run
 from engine.state.state import State
@@ -100,7 +101,14 @@ def _required(state: State, job: Job, run: RunContext) -> dict[str, list[WorkRec
             last_us = at if state.next_us.get(job_id) == at else at + 1
             required[name] = [unscheduled_work(job_id, at, last_us, "").opened()]
         elif upstream and state.records_work:
-            works = required_work(job, at, own, upstream, state.work.timeline_of(job_id))
+            works = required_work(
+                job,
+                at,
+                own,
+                upstream,
+                state.work.timeline_of(job_id),
+                accepts_old_success=keeps(job, Behavior.OLD_MANUAL_SUCCESS_COUNTS),
+            )
             required[name] = [as_dependency(state, work, job) for work in works]
         else:
             required[name] = [latest]

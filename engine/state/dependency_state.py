@@ -12,7 +12,7 @@ from engine.model.runs.execution import Status
 
 
 class FireOutcome(Record, frozen=True):
-    """The outcome of a job's fire times from `fire_us` to `last_us`, up to release 0.1.3.
+    """The outcome of a job's fire times from `fire_us` to `last_us`, below level 6.
 
     The status is `pending` until the run ends. `runs` holds the original run and its latest rerun.
     `experiment` is set if a chaos experiment caused the outcome.
@@ -32,7 +32,7 @@ class DependencyState:
 
     Attributes:
         users: the jobs that depend on it.
-        fates: the timeline of releases up to 0.1.3; see `released/`.
+        fates: the timeline below level 6; see `migrations/`.
         waiting: the runs that are waiting for it.
         ready: waiting runs to check again, because a dependency was decided since their last check.
     """

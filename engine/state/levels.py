@@ -25,6 +25,7 @@ class LiveRules:
         self.hides_passwords_in_audit: Final = level >= 8
         self.keeps_working_folders: Final = level >= 8
         self.follows_renames_in_texts: Final = level >= 8
+        self.has_only_current_records: Final = level >= 8
         self.keeps_deleted_jobs: Final = level >= 8
 
 

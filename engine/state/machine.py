@@ -16,8 +16,7 @@ from engine.state.deleted_jobs import KEPT_US, forget_old_jobs
 from engine.state.entry import Entry
 from engine.state.levels import rules_at
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
-from engine.state.migrations.conversion import convert_records
-from engine.state.migrations.stored_jobs import convert_stored_jobs, mark_stored_jobs
+from engine.state.migrations.upgrade import migrate
 from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.pauses import pause_failed_jobs
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
@@ -57,12 +56,7 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     state.applied_index = index
     level = entry.level if rules.stores_level_in_state else 0
     if level != state.level:
-        if rules.keeps_behavior_of_stored_jobs and not state.has_marked_jobs:
-            mark_stored_jobs(state, entry.replaced_level)
-        if rules.shows_behavior_in_documents and not state.has_converted_jobs:
-            convert_stored_jobs(state)
-        if rules.records_work and not state.records_work:
-            convert_records(state)
+        migrate(state, rules, entry.replaced_level)
         state.level = level
         release_workflow_slots(state)
     if state.deleted_jobs:

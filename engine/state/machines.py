@@ -20,6 +20,7 @@ from engine.model.kinds.scaler import ScalerSpec
 from engine.model.machine import Machine
 from engine.model.resource import SCALER
 from engine.model.runs.execution import Execution, Trigger
+from engine.state.migrations.behaviors import worker_wait_us
 from engine.state.state import State
 from engine.state.worker_registry import SILENCE_US, Worker
 from engine.timing.parse import is_reboot
@@ -44,11 +45,10 @@ def why_missed(state: State, job: Job, run: Execution, at: Instant) -> str:
         return f"missed: {copies} earlier runs are still running"
     if any(worker.since_us <= run.due_us for worker in workers):
         return ""
-    if job.max_wait_us and autoscalers_of(state, job):  # they count the runs that wait
+    max_wait_us = worker_wait_us(job)
+    if max_wait_us and autoscalers_of(state, job):  # they count the runs that wait
         return ""
-    limit_us = job.max_wait_us or (
-        RESTART_US if policy is MissedRunPolicy.IGNORE else spec.catch_up_us
-    )
+    limit_us = max_wait_us or (RESTART_US if policy is MissedRunPolicy.IGNORE else spec.catch_up_us)
     is_superseded = policy is not MissedRunPolicy.EXECUTE_ALL and any(
         other.trigger is Trigger.SCHEDULE and other.scheduled_us > run.scheduled_us
         for other in (state.executions[key] for key in state.open_by_job[job.id])

@@ -33,7 +33,6 @@ from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
 from engine.model.runs.redaction import ErasureScope, Redaction
 from engine.model.runs.redrive import Redrive
-from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.model.workflows.workflow import step_job
@@ -47,6 +46,7 @@ from engine.state.messages import Accepted, Rejected, Result
 from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered, NodeStarted
 from engine.state.messages.time import TimeSetBack
+from engine.state.migrations.saved_queries import SavedQuery
 from engine.state.replicas import Replicas
 from engine.state.slot_usage import SlotUsage
 from engine.state.subscriptions import Subscriptions
@@ -77,6 +77,13 @@ class Erased(msgspec.Struct, frozen=True, gc=False):
 
     name: str
     at: Instant
+
+
+class UpgradeNotice(msgspec.Struct, frozen=True, gc=False):
+    """The behaviors that a job has lost. It applies until the job has a later version."""
+
+    version: int
+    behaviors: tuple[str, ...]
 
 
 @dataclass(slots=True)
@@ -148,9 +155,11 @@ class State:
         has_marked_jobs: whether the jobs of an earlier release have been marked.
         has_converted_jobs: whether those marks have been converted to fields of the jobs.
         records_work: whether `work` has replaced the records of earlier releases, which it does at
-            the first entry of level 6. `repairs` is one of those; see `released/`.
+            the first entry of level 6. `repairs` is one of those; see `migrations/`.
         adoptions: the machines whose crontabs are watched, by their label `host`.
         folders: the working folders that runs have changed, by job id.
+        queries: the saved queries that are not resources yet; empty from level 8 on.
+        upgrade_notices: the jobs whose behavior a migration has changed, by job id.
         held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
     """
 
@@ -230,6 +239,7 @@ class State:
     adoptions: dict[str, Adoption] = field(default_factory=dict)
     deleted_jobs: dict[JobId, KeptJob] = field(default_factory=dict)
     folders: dict[JobId, JobFolder] = field(default_factory=dict)
+    upgrade_notices: dict[JobId, UpgradeNotice] = field(default_factory=dict)
     held: dict[str, int] = field(default_factory=dict, compare=False)
     held_by_run: dict[ExecutionId, tuple[str, dict[str, int]]] = field(
         default_factory=dict, compare=False

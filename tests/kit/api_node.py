@@ -376,8 +376,8 @@ class ApiNode:
     def gauges(self) -> dict[str, float]:
         return {"chronos_history_rows": self.history.rows}
 
-    def history_range(self, after: int, upto: int, schema: int) -> bytes:
-        return self.history.export_range(after, upto, schema=schema)
+    def history_range(self, after: int, upto: int) -> bytes:
+        return self.history.export_range(after, upto)
 
     def export(self) -> None:
         """Export the whole history for SQL. This stops the exporter, so only one writes files."""

@@ -11,7 +11,7 @@ import duckdb
 import orjson
 
 from engine.core.ids import Instant
-from engine.history.storage.sqlfiles import migrations
+from engine.history.migrations.schema import migrations
 
 
 class Run(NamedTuple):

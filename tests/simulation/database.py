@@ -9,10 +9,10 @@ from typing import Any
 
 import duckdb
 
+from engine.history.migrations.schema import migrations
 from engine.history.storage.columns import arrow_table
 from engine.history.storage.inserter import BatchInserter
 from engine.history.storage.schema import STORED
-from engine.history.storage.sqlfiles import migrations
 
 QUERIES_MAX = 500
 """The database is replaced after this many queries, because deleted rows slow it down."""

@@ -31,7 +31,7 @@ ALLOWED = {
     "app/features/assistant/questions_api.py": "collects the words that a question can quote",
     "app/features/reports/named_queries.py": "returns the number of runs with each status",
     "engine/history/queries/runs.py": "sorts and filters the stored rows",
-    "engine/history/storage/stored_causes.py": "adds causes to the rows of earlier releases",
+    "engine/history/migrations/causes.py": "adds causes to the rows of earlier releases",
 }
 
 

@@ -46,7 +46,6 @@ from engine.model.runs.reason import Obstacle
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.repair import Repair
 from engine.model.runs.work import WorkRecord
-from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import SHARED, PublishedTemplate
 from engine.model.trial import Trial
 from engine.state.caps import ReachedLimit
@@ -313,17 +312,6 @@ class VisibleView(View):
             for versions in self._unscoped.templates()
             if versions[0].namespace == SHARED or versions[0].namespace in self._visibility.jobs
         ]
-
-    def saved_queries(self) -> list[SavedQuery]:
-        return [
-            query
-            for query in self._unscoped.saved_queries()
-            if query.namespace in self._visibility.runs
-        ]
-
-    def saved_query(self, name: str) -> SavedQuery | None:
-        query = self._unscoped.saved_query(name)
-        return query if query is not None and query.namespace in self._visibility.runs else None
 
     def next_in_line(self, most: int) -> list[Execution]:
         return [

@@ -18,7 +18,6 @@ from app.api.body import body_of, read_object
 from app.api.deps import node_services
 from app.api.internal import internal_router, read_message
 from app.api.problems import answer, invalid
-from engine.history.storage.transfer import RELEASED_SCHEMA
 
 router = internal_router()
 
@@ -28,7 +27,6 @@ async def history(
     request: Request,
     after: Annotated[int, Query(ge=0)],
     upto: Annotated[int, Query(ge=0)],
-    schema: Annotated[int, Query(ge=0)] = RELEASED_SCHEMA,
 ) -> Response:
     """Return the history rows of log entries (after, upto] to another node."""
     if upto < after:
@@ -37,7 +35,7 @@ async def history(
             f"{upto} is less than after ({after})",
             "use a value greater than or equal to after",
         )
-    rows = await run_in_threadpool(node_services(request).node.history_range, after, upto, schema)
+    rows = await run_in_threadpool(node_services(request).node.history_range, after, upto)
     return Response(rows, media_type="application/octet-stream")
 
 

@@ -10,7 +10,6 @@ if TYPE_CHECKING:
     from app.node.services import Services
     from engine.model.calendar import Calendar
     from engine.model.jobs.job import Job
-    from engine.model.saved_query import SavedQuery
     from engine.model.templates.template import PublishedTemplate
 
 NOTE: Final = "Part of the synthetic demo company."
@@ -25,11 +24,6 @@ def is_demo_calendar(calendar: Calendar) -> bool:
 
 def is_demo_template(template: PublishedTemplate) -> bool:
     return bool(template.is_demo) or _FORMER_MARK in template.text
-
-
-def is_demo_query(query: SavedQuery) -> bool:
-    """Return whether an earlier release's demo has saved a query. Now they are resources."""
-    return query.description.endswith(_FORMER_MARK)
 
 
 def demo_job(services: Services, name: str) -> Job:

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from app.features.calendars.writes import CalendarWrites
 from app.features.demo.history import import_label
-from app.features.demo.ownership import is_demo_calendar, is_demo_query, is_demo_template
+from app.features.demo.ownership import is_demo_calendar, is_demo_template
 from app.features.demo.schemas import DemoCleared
 from app.features.history.writes import carry_out
 from app.features.notifications.writes import IncidentWrites
@@ -27,7 +27,6 @@ from engine.state.messages.calendars import DeleteCalendar
 from engine.state.messages.imports import DeleteHistory
 from engine.state.messages.incidents import AnswerIncident
 from engine.state.messages.jobs import DeleteJob
-from engine.state.messages.queries import DeleteQuery
 from engine.state.messages.resources import ApplyResources
 from engine.state.messages.templates import WithdrawTemplate
 
@@ -128,12 +127,6 @@ def _deletions(services: Services) -> Iterator[Deletion]:
             f"calendar {calendar.name}",
             DeleteCalendar(name=calendar.name),
             partial(gate.writer(CalendarWrites).delete, calendar.name),
-        )
-    for query in filter(is_demo_query, view.saved_queries()):
-        yield Deletion(
-            f"query {query.name}",
-            DeleteQuery(name=query.name),
-            partial(gate.proposer.propose, DeleteQuery(name=query.name)),
         )
     for versions in view.templates():
         for template in filter(is_demo_template, versions):

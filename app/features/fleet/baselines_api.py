@@ -110,7 +110,7 @@ async def push_baseline(request: Request, ref: str, key: Key) -> Reply[BaselineS
     services, view = services_of(request), node_services(request).view
     await services.gate.proposer.barrier()  # the plan may have come from another node
     baseline = find_resource(services, KINDS[BASELINE], ref)
-    push, last = next_push(view, baseline), last_push(view, baseline)
+    push, last = next_push(view, baseline), last_push(baseline)
     # A push creates a new version, so a repeated request names the previous one.
     is_repeated = last is not None and last.plan_id == push.plan_id and version == last.version
     if version not in (None, push.version) and not is_repeated:

@@ -6,13 +6,11 @@ import structlog
 
 from app.features.fleet import baselines
 from app.features.fleet.pushes import (
-    LAST_PUSH,
     Delivery,
     Push,
     delivery_of,
     enforced_push,
     fingerprint,
-    last_push,
     with_delivery,
 )
 from app.features.fleet.states import Check, FleetStates
@@ -46,29 +44,6 @@ class BaselineEnforcer:
         self._gate = gate
         self._states = states
         self._clock = clock
-
-    async def convert_old_pushes(self) -> None:
-        """Snapshot the baseline configurations that release 0.1.0 pushed to managed clusters.
-
-        They are stored in full, so that later edits do not affect them.
-        """
-        for baseline in self._view.resources(BASELINE):
-            if LAST_PUSH in baseline.own or not (push := last_push(self._view, baseline)):
-                continue
-            try:
-                await self._gate.resources.save_internal_data(
-                    baseline,
-                    push.stored(),
-                    actor=Caller(f"baseline:{baseline.name}"),
-                    request_id=new_request_id(),
-                    comment="converted the push of an earlier release",
-                )
-            except ChronosError as error:
-                log.info(
-                    "converting an old baseline push failed; will retry",
-                    baseline=baseline.name,
-                    error=str(error),
-                )
 
     async def enforce(self, key: str, dialed: str, calls: ClusterClient) -> None:
         """Check a managed cluster against each baseline configuration that is due, and fix it.

@@ -25,10 +25,9 @@ class _Node(msgspec.Struct):
 
 
 class _Status(msgspec.Struct, kw_only=True):
-    """The fields used from `GET /api/v1/cluster/status`. Older releases omit some of them."""
+    """The fields used from `GET /api/v1/cluster/status`."""
 
     version: str = ""
-    cluster_level: int = 0
     leader: str | None = None
     nodes: list[_Node] = []  # a struct copies its default
     jobs_total: int = 0
@@ -45,8 +44,7 @@ class _Overview(msgspec.Struct):
 
     counts: dict[str, int] = {}  # a struct copies its default
     success_rate: float | None = None
-    failing: list[dict[str, Any]] | None = None  # older releases report only `attention`
-    attention: list[dict[str, Any]] = []  # a struct copies its default
+    failing: list[dict[str, Any]] = []  # a struct copies its default
 
 
 class ClusterHealth(msgspec.Struct, frozen=True, kw_only=True):
@@ -107,16 +105,11 @@ def parse_version(text: str | None) -> Version | None:
 
 
 def _oldest_version(status: _Status) -> str:
-    """Return the oldest version among a cluster's nodes, which counts as its version.
-
-    Release 0.1.0 does not report the versions of individual nodes. Release 0.1.3 reports the
-    version 0.1.2, and differs from that release in its log level.
-    """
+    """Return the oldest version among a cluster's nodes, which counts as its version."""
     texts = [status.version, *(node.version for node in status.nodes if node.version)]
     parsed = {text: version for text in texts if (version := parse_version(text))}
     unparsed = [text for text in texts if text not in parsed]
-    oldest = unparsed[0] if unparsed else min(parsed, key=parsed.__getitem__)
-    return "0.1.3" if (oldest, status.cluster_level) == ("0.1.2", 5) else oldest
+    return unparsed[0] if unparsed else min(parsed, key=parsed.__getitem__)
 
 
 def _health_problems(status: _Status) -> list[str]:
@@ -138,10 +131,9 @@ def _health_problems(status: _Status) -> list[str]:
 
 
 def _failing(overview: _Overview) -> list[str]:
-    rows = overview.attention if overview.failing is None else overview.failing
     names = (
         f"{row.get('namespace') or 'default'}/{row.get('job_name')}"
-        for row in rows
+        for row in overview.failing
         if row.get("status") == "failing"
     )
     return [name[:LENGTH_MAX] for name in dict.fromkeys(names)]

@@ -77,7 +77,6 @@ class FleetMonitor:
         """Poll the fleet's clusters until the task is cancelled."""
         try:
             while True:
-                await self._enforcer.convert_old_pushes()
                 clusters = self._store.view.resources(CLUSTER)
                 if await self._watched.follow(
                     (cluster, cluster.body["connection"]) for cluster in clusters

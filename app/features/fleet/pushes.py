@@ -19,8 +19,6 @@ from engine.state.view import View
 
 LAST_PUSH: Final = "last_push"
 """Key of the last `Push` in a baseline's internal `own` data."""
-PUSHED: Final = "pushed"
-"""Key of the documents' digest in a baseline's `own`. Release 0.1.0 stores only this."""
 DELIVERIES_KEY: Final = "brought"
 """Key in a cluster's `own` data that holds the `Delivery` of each baseline, by name."""
 
@@ -80,11 +78,8 @@ class Push(msgspec.Struct, frozen=True, kw_only=True):
         return ""
 
     def stored(self) -> dict[str, Any]:
-        """Serialize this published baseline version, with the digest that older leaders expect.
-
-        The result is stored in the `own` field of the baseline resource.
-        """
-        return {PUSHED: self.digest, LAST_PUSH: msgspec.to_builtins(self)}
+        """Serialize this published baseline version, for the `own` field of its resource."""
+        return {LAST_PUSH: msgspec.to_builtins(self)}
 
 
 class Delivery(msgspec.Struct, frozen=True):
@@ -92,8 +87,7 @@ class Delivery(msgspec.Struct, frozen=True):
 
     Only the resources in `things` get deleted.
 
-    `digest`, `created_us` and `version` are those of the push. Release 0.1.0 stores no `created_us`
-    or `version`, so they may be 0.
+    `digest`, `created_us` and `version` are those of the push. The last two are 0 in old records.
     """
 
     digest: str = ""
@@ -125,25 +119,9 @@ def next_push(view: View, baseline: Resource) -> Push:
     )
 
 
-def last_push(view: View, baseline: Resource) -> Push | None:
-    """Return the version of a baseline configuration last pushed to clusters, or None.
-
-    A push by release 0.1.0 is reconstructed if the documents still have its digest. It includes
-    only the members that received them, since the selector may have been edited afterwards.
-    """
-    if LAST_PUSH in baseline.own:
-        return msgspec.convert(baseline.own[LAST_PUSH], Push)
-    if not baseline.own.get(PUSHED):
-        return None
-    push = next_push(view, baseline)
-    if push.digest != baseline.own[PUSHED]:
-        return None
-    members = {
-        cluster.name: push.members[cluster.name]
-        for cluster in view.resources(CLUSTER)
-        if cluster.name in push.members and delivery_of(cluster, push).digest == push.digest
-    }
-    return msgspec.structs.replace(push, members=members)
+def last_push(baseline: Resource) -> Push | None:
+    """Return the version of a baseline configuration last pushed to clusters, or None."""
+    return msgspec.convert(baseline.own[LAST_PUSH], Push) if LAST_PUSH in baseline.own else None
 
 
 def enforced_push(view: View, cluster: Resource, name: str) -> Push | None:
@@ -152,7 +130,7 @@ def enforced_push(view: View, cluster: Resource, name: str) -> Push | None:
     Only an enforced push may change a member cluster.
     """
     baseline = view.resource(key_of(BASELINE, "", name))
-    push = last_push(view, baseline) if baseline else None
+    push = last_push(baseline) if baseline else None
     return push if push and not push.exclusion(view, cluster) else None
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from app.features.fleet.pushes import PUSHED, Push, delivery_of, last_push, next_push
+from app.features.fleet.pushes import Push, delivery_of, last_push, next_push
 from app.features.fleet.schemas import BaselineStatus, ClusterKeeps, FleetCluster, SyncState
 from app.features.fleet.states import AILING, HEALTHY, NEW, UNREACHABLE
 from engine.core.clock import rfc3339
@@ -71,14 +71,13 @@ def baseline_status_of(
 
     These are the clusters that its last or next push includes.
     """
-    last, upcoming = last_push(view, baseline), next_push(view, baseline)
+    last, upcoming = last_push(baseline), next_push(view, baseline)
     rows = []
     for cluster in clusters:
         if cluster.name not in upcoming.members and not (last and cluster.name in last.members):
             continue
         if last is None:
-            lost = "an earlier release did not store the pushed documents; push again"
-            row = _row(cluster, "unpushed", lost if PUSHED in baseline.own else "")
+            row = _row(cluster, "unpushed", "")
         elif reason := last.exclusion(view, cluster):
             row = _row(cluster, "unpushed", f"not enforced: {reason}")
         else:

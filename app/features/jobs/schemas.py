@@ -10,7 +10,6 @@ from app.api.envelope import ApiModel, ResponseModel, renamed
 from app.features.executions.schemas import CodeReference, Status
 from app.features.jobs.target_schemas import Dispatch, Webhook
 from app.features.pauses.schemas import Pause
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.health import HealthName
 from engine.timing.periods import Covers
 
@@ -263,8 +262,6 @@ class JobDocument(ResponseModel):
     """
     keep_log: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[Annotated[list[Behavior], Field(default=[])]]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default value.
     `config export` writes this list where stating a default would change what the job does.

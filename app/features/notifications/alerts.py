@@ -30,7 +30,6 @@ class AlertGroup(NamedTuple):
         outage: the outage of the job's target, if that gave no usable response.
         is_general: the title also fits a single job.
         is_presumed: the jobs have only a symptom in common, so it takes many to share an incident.
-        former: the identities that release 0.1.4 may have given the problem, whose incidents go on.
     """
 
     problem: IncidentIdentity
@@ -38,7 +37,6 @@ class AlertGroup(NamedTuple):
     outage: IncidentIdentity | None = None
     is_general: bool = False
     is_presumed: bool = False
-    former: tuple[IncidentIdentity, ...] = ()
 
 
 class Alert(NamedTuple):

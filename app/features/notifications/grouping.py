@@ -241,7 +241,6 @@ class Grouper:
         | --- | --- |
         | is still failing in the same way | that open incident |
         | has a rule with an incident per job | the job's own incident |
-        | has an open incident that an earlier release worded | that open incident |
         | has had too many different causes | its latest incident, to limit the messages |
         | has a new cause | the incident of that cause, which other jobs may share |
         """
@@ -251,9 +250,6 @@ class Grouper:
                 return alert._replace(identity=member.identity)
         if self._is_separate(alert):
             return alert._replace(group=None, has_other_cause=alert.kind is AlertKind.FAILED)
-        for member in reversed(earlier):
-            if not member.ended_us and self._may_be_reworded(member, alert):
-                return alert._replace(identity=member.identity, group=None, has_other_cause=True)
         today = sum(old.fire_us > self._now - DAY_US for old in earlier)
         if today >= CAUSES_MAX or sum(not old.ended_us for old in earlier) >= OPEN_CAUSES_MAX:
             latest = earlier[-1]
@@ -272,21 +268,9 @@ class Grouper:
         # A web server that is down varies between 502, 503, 504 and no response.
         is_http = alert.job and alert.job.spec.protocol == "http"
         cause = group.outage if group.outage and is_http else group.problem
-        has_same_cause = any(map(member.identity.is_case_of, (cause, *group.former)))
+        has_same_cause = member.identity.is_case_of(cause)
         is_still_late = alert.kind is AlertKind.NOT_DONE
         return has_same_cause or is_of_earlier_release or is_same_run or is_still_late
-
-    def _may_be_reworded(self, member: _Membership, alert: Alert) -> bool:
-        """Return whether a job's open incident about a failure is from an earlier release.
-
-        Releases word causes differently, so another fingerprint does not show another problem. The
-        job stays in that incident until it recovers, and a new wording is sent as an update.
-        """
-        incident = self._open[member.identity.key]
-        is_of_earlier_release = bool(incident.stored and not incident.stored.recorded_identity)
-        is_about_cause = alert.kind is AlertKind.FAILED and bool(member.identity.fingerprint)
-        is_in_namespace = incident.namespace in ("", alert.namespace)
-        return is_of_earlier_release and is_about_cause and is_in_namespace
 
     def _identity_of_cause(self, alert: Alert) -> IncidentIdentity:
         """Return the incident that a job joins or opens for an alert's cause."""

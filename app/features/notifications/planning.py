@@ -16,7 +16,6 @@ from app.features.notifications.tracking import (
     RECORD_INTERVAL_US,
     TRACKED_KINDS,
     recently_ended,
-    upgraded,
     with_failures,
     with_recoveries,
     without_warnings,
@@ -75,7 +74,7 @@ def plan(
     for key in latest_by_key | causes:
         before, key_alerts = latest_by_key.get(key), causes.get(key, [])
         try:
-            incident = _with_alerts(before and upgraded(view, before), key_alerts, thresholds, now)
+            incident = _with_alerts(before, key_alerts, thresholds, now)
             if unwarned and incident.kind is AlertKind.WARNING:
                 incident = without_warnings(incident, unwarned, now)
             incident = _advance(view, incident, rules, key_alerts, now)

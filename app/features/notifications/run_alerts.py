@@ -21,12 +21,11 @@ from engine.model.incident import AlertKind
 from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import governing_workflows
-from engine.model.runs.cause import LOG_METHODS, Cause
+from engine.model.runs.cause import Cause
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
-from engine.model.runs.released_causes import released_causes
 from engine.model.targets import is_login
 from engine.model.workflows.workflow import is_step
 from engine.state.event_documents import approximate_duration
@@ -122,23 +121,13 @@ def _failure_group(event: ExecutionEnded) -> AlertGroup:
         return AlertGroup(_failure(target, cause.masked), title)
     has_timed_out = result is not None and result.outcome is AttemptOutcome.TIMEOUT
     is_symptom = has_timed_out or cause.is_false_condition or not cause.is_explained
-    former = _former_problems(event, cause)
     if not is_symptom:
         sources = filter(None, (*_SERVER.findall(cause.line), cause.location))
         problem = _failure(cause.masked, *sources)
-        return AlertGroup(problem, "{jobs} failed with the same cause", former=former)
+        return AlertGroup(problem, "{jobs} failed with the same cause")
     # A symptom suggests a common cause only if many jobs of one host have it.
     problem = _failure(target or job.id, cause.masked)
-    return AlertGroup(problem, "{jobs} failed", is_presumed=True, former=former)
-
-
-def _former_problems(event: ExecutionEnded, cause: Cause) -> tuple[IncidentIdentity, ...]:
-    """Return the identities that release 0.1.4 may have given to a failure that has a log."""
-    result = event.result
-    if result is None or event.job.spec.method not in LOG_METHODS:
-        return ()
-    causes = released_causes(cause.line, result.response)
-    return tuple(_failure(old.masked, *_SERVER.findall(old.line)) for old in causes)
+    return AlertGroup(problem, "{jobs} failed", is_presumed=True)
 
 
 def _failure(*cause: str) -> IncidentIdentity:

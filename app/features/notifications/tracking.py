@@ -13,7 +13,6 @@ from engine.model.incident import (
     AffectedJob,
     AlertKind,
     Incident,
-    NotificationReason,
 )
 from engine.model.incident_identity import Topic
 from engine.model.jobs.health import LastRun
@@ -195,24 +194,3 @@ def recently_ended(resolved: Incident, now: Instant) -> dict[JobId, AffectedJob]
         for job_id, job in resolved.affected.items()
         if now - (ended_us := job.recovered_us or resolved.resolved_us) <= FRESH_US
     }
-
-
-def upgraded(view: View, incident: Incident) -> Incident:
-    """Estimate an open incident's `affected` jobs, if an older release did not record them."""
-    if incident.affected or not incident.is_open or incident.kind not in TRACKED_KINDS:
-        return incident
-    notified = tuple(
-        message.channel
-        for message in incident.messages
-        if message.id == incident.message(message.channel, NotificationReason.OPENED, 0).id
-    )
-    affected = {
-        job_id: AffectedJob(
-            fire_us=incident.last_us,
-            joined_us=incident.opened_us,
-            runs_disabled=bool(job and not job.enabled and job.updated_at <= incident.last_us),
-            notified=notified,
-        )
-        for job_id, job in zip(incident.jobs, map(view.job, incident.jobs), strict=True)
-    }
-    return structs.replace(incident, affected=affected)

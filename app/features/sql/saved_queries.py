@@ -1,9 +1,8 @@
-"""Looks up saved queries: `query` resources, those of earlier releases, and built-in ones."""
+"""Looks up saved queries: `query` resources and built-in ones."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict
 from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -13,8 +12,7 @@ from engine.core.clock import DAY_US, SystemClock, rfc3339
 from engine.model.jobs.job import Document
 from engine.model.kinds.query import QuerySpec
 from engine.model.parameter import names_in
-from engine.model.resource import Resource
-from engine.model.saved_query import SavedQuery
+from engine.model.resource import KEEPS_NAME, Resource
 from engine.state.view import View
 from engine.timing.moments import parse_moment
 
@@ -24,7 +22,7 @@ _UNRESERVED: Final = (
     *("cost-by-day", "cost-by-job", "cost-by-namespace", "cost-totals"),
     *("endpoint-totals", "runs-by-endpoint"),
 )
-"""The built-in queries that 0.1.4 did not have. A user's query may have such a name, and wins."""
+"""The built-in queries whose names users may have taken before. A user's query then wins."""
 
 
 class Query(NamedTuple):
@@ -78,10 +76,8 @@ def is_reserved(name: str) -> bool:
 
 
 def stored_queries(view: View) -> list[Query]:
-    """Return the users' queries, oldest first. A resource hides an earlier release's query."""
-    resources = [*map(as_resource, view.saved_queries())]
-    resources += sorted(view.resources(KIND), key=lambda resource: resource.created_us)
-    return [*map(Query, {resource.key: resource for resource in resources}.values())]
+    """Return the users' queries, oldest first."""
+    return [*map(Query, sorted(view.resources(KIND), key=lambda resource: resource.created_us))]
 
 
 def all_queries(view: View) -> list[Query]:
@@ -91,13 +87,13 @@ def all_queries(view: View) -> list[Query]:
 
 
 def find_query(view: View, ref: str) -> Query | None:
-    """Look up `namespace/name`, or else a built-in query, or else the oldest one with a name.
-
-    An earlier release's query keeps its name, even if a built-in one has it now.
-    """
-    if is_reserved(ref) and not view.saved_query(ref):
-        return built_in_query(ref)
-    stored = (query for query in stored_queries(view) if ref in (query.ref, query.resource.name))
+    """Look up `namespace/name`, or else a built-in query, or else the oldest one with a name."""
+    stored = (
+        query
+        for query in stored_queries(view)
+        if ref in (query.ref, query.resource.name)
+        and (KEEPS_NAME in query.resource.own or not is_reserved(ref))
+    )
     return next(stored, None) or (built_in_query(ref) if ref in built_in_names() else None)
 
 
@@ -124,18 +120,3 @@ def built_in_query(name: str) -> Query:
 def _built_in_body(name: str) -> Document:
     (document,) = read_yaml((FOLDER / f"{name}.yaml").read_text(encoding="utf-8"), name)
     return dict(document)
-
-
-def as_resource(query: SavedQuery) -> Resource:
-    """Return an earlier release's query as a resource."""
-    fields = asdict(query)
-    return Resource(
-        kind=KIND,
-        namespace=query.namespace,
-        name=query.name,
-        body={name: fields[name] for name in QuerySpec.model_fields if name in fields},
-        version=query.version,
-        updated_us=query.updated_at,
-        updated_by=query.updated_by,
-        own={"owner": query.owner},
-    )

@@ -1,6 +1,6 @@
 """REST routes for saved SQL queries.
 
-They are resources, but these routes also serve the built-in queries and those of earlier releases,
+They are resources, but these routes also serve the built-in queries,
 and accept a name without its namespace.
 """
 
@@ -81,8 +81,6 @@ async def create_query(request: Request, key: Key, comment: Comment = "") -> Rep
     view = services_of(request).view
     if is_reserved(name):
         raise _built_in_error(name, "changed")
-    if (earlier := view.saved_query(name)) and earlier.namespace == namespace:
-        raise Refusal("CONFLICT", f"there is a saved query {name} already")
     query = await _save(request, document | {"namespace": namespace}, None, 0, key, comment)
     location = name if find_query(view, name) == query else query.ref
     return answer(_document(query), 201, {"Location": f"/api/v1/queries/{location}"})

@@ -1,21 +1,15 @@
-"""Saves and deletes saved queries, including those that an earlier release stored."""
+"""Saves and deletes saved queries."""
 
 from __future__ import annotations
 
-from dataclasses import replace
-
-from app.features.sql.saved_queries import KIND, Query, as_resource
+from app.features.sql.saved_queries import KIND, Query
 from app.writes.gate import Gate
 from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
-from engine.model.kinds.query import QuerySpec
-from engine.model.parameter import Parameter, ParameterType
 from engine.model.resource import Resource
-from engine.model.saved_query import Chart, SavedQuery
-from engine.state.messages.queries import DeleteQuery, SaveQuery
 from engine.state.messages.resources import ApplyResources, Draft
 
 
@@ -46,12 +40,8 @@ class SavedQueryWrites:
                 "and replaced"
             )
             add_warning(KIND, (old.namespace, old.name), "namespace", message)
-        if old and (query := self._in_earlier_format(old, document)):
-            command = SaveQuery(query=query, if_version=if_version)
-            await self._gate.proposer.propose(command, actor, request_id)
-            return as_resource(self._gate.view.saved_query(query.name) or query)
         previous_version = 0
-        if old and (is_moved or self._gate.view.resource(old.key) is None):
+        if old and is_moved:
             _check_version(old, if_version)
             if_version = 0  # the resource is new
             previous_version = old.version
@@ -81,38 +71,9 @@ class SavedQueryWrites:
     ) -> None:
         _check_version(query, if_version)
         self._gate.resources.check_unused(query, ApplyResources(delete=(query.key,)), actor)
-        earlier = self._gate.view.saved_query(query.name)
-        if earlier and earlier.namespace == query.namespace:
-            command = DeleteQuery(name=query.name)
-            await self._gate.proposer.propose(command, actor, sub_request_id(request_id, "earlier"))
-        if self._gate.view.resource(query.key):
-            await self._gate.resources.delete(
-                query, actor=actor, request_id=request_id, comment=comment
-            )
-
-    def _in_earlier_format(self, old: Resource, document: Document) -> SavedQuery | None:
-        """Return the edit of an earlier release's query, if it is not to become a resource yet.
-
-        That is so if nothing changes.
-        """
-        earlier = self._gate.view.saved_query(old.name)
-        if earlier is None or self._gate.view.resource(old.key):
-            return None
-        written = KINDS[KIND].read(document)
-        spec = QuerySpec.model_validate(written.body)
-        edited = replace(
-            earlier,
-            namespace=written.namespace,
-            sql=spec.sql,
-            title=spec.title,
-            description=spec.description,
-            parameters=tuple(
-                Parameter(**parameter.model_dump() | {"type": ParameterType(parameter.type)})
-                for parameter in spec.parameters
-            ),
-            chart=Chart(**spec.chart.model_dump()) if spec.chart else Chart(),
+        await self._gate.resources.delete(
+            query, actor=actor, request_id=request_id, comment=comment
         )
-        return edited if edited == earlier else None
 
 
 def _check_version(query: Resource, expected: int | None) -> None:

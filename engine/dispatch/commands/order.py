@@ -14,7 +14,6 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
 from engine.files.store import Area
 from engine.logs.store import LogId
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.grace_period import grace_us
 from engine.model.jobs.success_condition import reads_body
 from engine.model.runs.report import NO_REPORT, AttemptReport
@@ -260,8 +259,6 @@ def order_of(request: Request) -> Order:
     options = {
         name: value for name, value in spec.target.options.items() if name not in _CLUSTER_OPTIONS
     }
-    if request.job.keeps(Behavior.SHEBANG_IS_COMMENT) and options.get("run", "").startswith("#!"):
-        options["run"] = " " + options["run"]
     as_cron = spec.as_cron and spec.protocol == "command"
     # With retries or its own success codes, a job has said what a failed guard means.
     has_guards = as_cron and spec.retry_policy.max_attempts == 1 and "success_codes" not in options

@@ -19,7 +19,6 @@ from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.http.redirects import SEE_OTHER, next_webhook
 from engine.dispatch.http.response import READ_BYTES_MAX
 from engine.dispatch.http.response_headers import ResponseMetadata, retry_after_wait_us
-from engine.model.jobs.compatibility import Behavior
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 
 ACCEPTED: Final = 202
@@ -165,17 +164,14 @@ def interpret_async_response(
         return _still_running(request, notes, now_us, notes.location, is_heard=False)
     from engine.dispatch.http.operation_status import OperationState, operation_state
 
-    accepts_unknown = request.job.keeps(Behavior.UNKNOWN_STATE_IS_SUCCESS)
-    state, state_name = operation_state(body, notes, accepts_unknown=accepts_unknown)
+    state, state_name = operation_state(body, notes)
     if state is OperationState.RUNNING:  # a `Location` here is that of the future result
         return _still_running(request, notes, now_us, notes.operation, expects_state=True)
     if state is OperationState.FAILED:
         return Verdict(AttemptOutcome.FAILED, f"the target reported the state: {state_name}")
     if state is OperationState.UNREADABLE:
         return Verdict(AttemptOutcome.FAILED, UNREADABLE, is_ambiguous=True)
-    is_result = (
-        status in RESULT_CODES or not lease.expects_state or (accepts_unknown and is_success)
-    )
+    is_result = status in RESULT_CODES or not lease.expects_state
     if state is OperationState.ABSENT and not is_result:
         return Verdict(AttemptOutcome.FAILED, NO_STATE, is_ambiguous=True)
     return Verdict(AttemptOutcome.SUCCESS)

@@ -29,14 +29,6 @@ FAILURE_WORDS: Final = frozenset(
         *("faulted", "killed", "rejected", "terminated", "timedout", "timeout"),
     }
 )
-RUNNING_WORDS: Final = frozenset(
-    {
-        *("accepted", "creating", "inprogress", "notstarted", "pending", "processing", "queued"),
-        *("running", "started", "submitted", "updating", "working", "waiting", "scheduled"),
-        *("provisioning", "starting", "executing", "retrying", "paused", "suspended"),
-    }
-)
-"""For a job with `unknown_state_is_success`, which takes every other state for the end."""
 WORD_MAX: Final = 100
 _SEPARATORS: Final = re.compile(r"[\s_-]")
 
@@ -51,9 +43,7 @@ class OperationState(Enum):
     ABSENT = auto()
 
 
-def operation_state(
-    body: bytes, notes: ResponseMetadata, *, accepts_unknown: bool = False
-) -> tuple[OperationState, str]:
+def operation_state(body: bytes, notes: ResponseMetadata) -> tuple[OperationState, str]:
     """Return the operation state in a status response, and the service's name for a failure."""
     plain = decompress_body(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
     if plain is None:
@@ -72,9 +62,6 @@ def operation_state(
         if _normalized(state) in FAILURE_WORDS:
             return OperationState.FAILED, state
     if all(_normalized(state) in SUCCESS_WORDS for state in states):
-        return OperationState.SUCCEEDED, ""
-    # The words are the service's own, and none of them says that the work continues.
-    if accepts_unknown and RUNNING_WORDS.isdisjoint(map(_normalized, states)):
         return OperationState.SUCCEEDED, ""
     return OperationState.RUNNING, ""
 

@@ -23,7 +23,6 @@ from engine.dispatch.http.response_headers import (
 from engine.dispatch.response_capture import http_response, with_response
 from engine.dispatch.timeout_text import within_timeout
 from engine.model.credentials.redaction import redacted_url
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import NO_RETRY_POLICY, Job
 from engine.model.runs.attempt_trace import Step, opening_steps
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
@@ -177,8 +176,6 @@ def _is_stream(job: Job, received: ReceivedResponse) -> bool:
         return not webhook.whole_response and received.status >= 200
     if received.total <= STREAM_BYTES_MIN:
         return False
-    if job.keeps(Behavior.STATUS_DECIDES_LONG_RESPONSE):
-        return True
     has_length = "content-length" in map(str.lower, _decode(received.headers))
     return webhook.method == "GET" and not has_length
 

@@ -10,6 +10,7 @@ import msgspec
 from msgspec import structs
 
 from engine.core.clock import rfc3339
+from engine.history.migrations.job_documents import stored_document
 from engine.model.credentials.redaction import HIDDEN, redacted_body
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.hidden_commands import with_passwords
@@ -150,7 +151,7 @@ def _hidden_document(job: Job) -> Document:
 
 def _former_document(job: Job) -> Document:
     """Return a job's document as log levels below 8 record it, since their records are signed."""
-    return _redacted_document(job, with_passwords(job_document(job), job.spec))
+    return _redacted_document(job, with_passwords(stored_document(job), job.spec))
 
 
 def _redacted_document(job: Job, document: Document) -> Document:

@@ -10,7 +10,7 @@ import msgspec
 import orjson
 
 from engine.core.ids import Instant, JobId
-from engine.history.former_origins import COMMENT_PATTERNS, origin_from_comment
+from engine.history.migrations.origins import COMMENT_PATTERNS, origin_from_comment
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document

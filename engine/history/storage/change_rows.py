@@ -17,8 +17,8 @@ from engine.history.audit.rows import (
     noted_attempts,
     split_salt,
 )
+from engine.history.migrations.job_documents import stored_document
 from engine.history.storage.row_values import Row, make_row, to_json
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
 from engine.model.jobs.origin import VersionOrigin
 from engine.state.messages import Committed, Rejected
@@ -86,7 +86,7 @@ def job_version_row(
         change,
         actor or job.updated_by,
         comment,
-        to_json(job_document(job)),
+        to_json(stored_document(job)),
     )
 
 

@@ -15,15 +15,12 @@ from typing import Final
 import duckdb
 
 from engine.core.clock import Clock
-from engine.core.errors import CorruptData, Incompatible
+from engine.core.errors import CorruptData
 from engine.core.quarantine import quarantine_files
+from engine.history.migrations.schema import migrate
 from engine.history.storage.memory_limits import HISTORY_MB, memory_limit
-from engine.history.storage.sqlfiles import migrations
-from engine.history.storage.stored_passwords import hide_stored_passwords
 from engine.model.parameter import quote_literal
 
-PASSWORDS_MIGRATION: Final = 14
-CAUSES_MIGRATION: Final = 12
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_BYTES: Final = 32_000_000
 CHECKPOINT_DISK_SHARE: Final = 0.05
@@ -143,7 +140,7 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
             # After a failed flush, data can be readable without being on disk. Write the rows of a
             # replayed WAL again before the watermark is trusted.
             connection.execute("CHECKPOINT h")
-        _migrate(connection)
+        migrate(connection)
         _verify(connection, file)
         export = quote_literal(f"{data_dir / 'export'}/")
         connection.execute(f"SET GLOBAL allowed_directories=[{export}]")
@@ -155,30 +152,6 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
             connection.close()
         raise
     return connection
-
-
-def _migrate(connection: duckdb.DuckDBPyConnection) -> None:
-    connection.execute("CREATE TABLE IF NOT EXISTS migrations (number INTEGER)")
-    row = connection.execute("SELECT coalesce(max(number), 0) FROM migrations").fetchone()
-    done = int(row[0]) if row else 0
-    available = migrations()
-    if done > available[-1][0]:
-        raise Incompatible(
-            f"the history has schema version {done}, but this build supports only "
-            f"{available[-1][0]}"
-        )
-    for number, text in available:
-        if number > done:
-            connection.execute("BEGIN")
-            connection.execute(text)
-            if number == CAUSES_MIGRATION and done:
-                from engine.history.storage.stored_causes import add_causes  # needed only once
-
-                add_causes(connection)
-            if number == PASSWORDS_MIGRATION and done:
-                hide_stored_passwords(connection)
-            connection.execute("INSERT INTO migrations VALUES (?)", [number])
-            connection.execute("COMMIT")
 
 
 def _verify(connection: duckdb.DuckDBPyConnection, file: Path) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import cache
 from importlib.resources import files
 
-from engine.model.runs.released_reasons import OUTCOME_SQL, REASON_SQL
+from engine.state.migrations.reasons import OUTCOME_SQL, REASON_SQL
 
 
 @cache
@@ -38,10 +38,3 @@ def expand(text: str) -> str:
             text = text.replace(placeholder, f"({sql(name)})")
     text = text.replace("{outcome}", f"coalesce(run_outcome, {OUTCOME_SQL})")
     return text.replace("{reason}", f"coalesce(reason_code, {REASON_SQL})")
-
-
-def migrations() -> list[tuple[int, str]]:
-    """Return the history's schema migrations as (number, SQL), in ascending order."""
-    folder = files("engine.history").joinpath("sql", "migrations")
-    entries = [entry for entry in folder.iterdir() if entry.name.endswith(".sql")]
-    return sorted((int(entry.name.split("_")[0]), entry.read_text("utf-8")) for entry in entries)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-from dataclasses import replace
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, Final
 
@@ -11,26 +10,12 @@ import duckdb
 import orjson
 
 from engine.core.errors import CorruptData
+from engine.history.migrations.passwords import hidden_config
 from engine.history.storage.large_values import batch_end
 from engine.history.storage.schema import (
-    ATTEMPT_REPORTS,
-    ATTEMPTS,
-    AUDIT,
-    EXECUTIONS,
-    FINDINGS,
-    INJECTIONS,
     JOB_VERSIONS,
-    REPLAY_CHANGES,
-    RUN_CONTEXT_PARTS,
-    RUN_CONTEXTS,
-    RUN_FILES,
-    RUN_METRICS,
     STORED,
-    VERSION_ORIGINS,
-    WORKFLOW_RECORDS,
-    Table,
 )
-from engine.history.storage.stored_passwords import hidden_config
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -40,30 +25,7 @@ ROWS_MAX: Final = 50_000
 """Target number of rows in one transfer between nodes. A log entry is never split."""
 
 SCHEMA: Final = 13
-"""The schema version that this build requests from peers: the migration that made its tables."""
-RELEASED_SCHEMA: Final = 4
-"""The schema version of a first-release peer, which does not state its version."""
-_BEFORE_12: Final = {
-    EXECUTIONS: replace(EXECUTIONS, columns=EXECUTIONS.columns[:27]),
-    FINDINGS: replace(FINDINGS, columns=FINDINGS.columns[:22]),
-}
-"""The tables to which schema 12 added columns, as they were before."""
-RELEASED: Final = (
-    *(_BEFORE_12[EXECUTIONS], ATTEMPTS, JOB_VERSIONS, replace(AUDIT, columns=AUDIT.columns[:8])),
-    *(_BEFORE_12[FINDINGS], REPLAY_CHANGES),
-)
-"""The history tables as they were in the first release."""
-_ADDED_IN: Final = {
-    WORKFLOW_RECORDS: 10,
-    INJECTIONS: 10,
-    RUN_CONTEXTS: 11,
-    RUN_CONTEXT_PARTS: 11,
-    ATTEMPT_REPORTS: 12,
-    RUN_METRICS: 12,
-    RUN_FILES: 13,
-    VERSION_ORIGINS: 13,
-}
-"""The schema version of each table that a peer of the second release does not know."""
+"""The migration that made the stored tables. Without it, an older peer sends only some of them."""
 _MAGIC: Final = b"CHRH"
 
 
@@ -73,12 +35,11 @@ def pack(
     upto: int,
     watermark: int,
     rows_max: int,
-    schema: int = SCHEMA,
 ) -> bytes:
     """Pack the history rows after log entry `after` as a header and an Arrow stream per table.
 
     The range ends at `upto`, or at the entry that reaches `rows_max` rows or too many bytes; the
-    header records which. `schema` is the receiver's schema version.
+    header records which.
 
     Raises:
         CorruptData: `upto` is above `watermark`, so this node does not have those rows yet.
@@ -92,8 +53,7 @@ def pack(
         )
     upto = batch_end(cursor, after, _range_end(cursor, after, upto, rows_max))
     streams = []
-    tables = _tables_of(schema)
-    for table in tables:
+    for table in STORED:
         rows: Any = cursor.sql(
             # trusted table names
             f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608
@@ -112,20 +72,11 @@ def pack(
             "format": FORMAT,
             "after": after,
             "upto": upto,
-            "tables": [[table.name, len(s)] for table, s in zip(tables, streams, strict=True)],
+            "tables": [[table.name, len(s)] for table, s in zip(STORED, streams, strict=True)],
             "digest": blake2b(body, digest_size=16).hexdigest(),
         }
     )
     return _MAGIC + len(header).to_bytes(4, "big") + header + body
-
-
-def _tables_of(schema: int) -> tuple[Table, ...]:
-    """Return the history tables that a peer with this schema version can store."""
-    if schema <= RELEASED_SCHEMA:
-        return RELEASED
-    has_later_columns = schema >= _ADDED_IN[RUN_METRICS]
-    tables = STORED if has_later_columns else [_BEFORE_12.get(table, table) for table in STORED]
-    return tuple(table for table in tables if _ADDED_IN.get(table, 0) <= schema)
 
 
 def _range_end(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:
@@ -198,7 +149,7 @@ def unpack(data: bytes, watermark: int) -> tuple[int, dict[str, pa.Table]]:
 
 
 def _without_passwords(versions: pa.Table) -> pa.Table:
-    """Hide the passwords in commands, which the peers and backups of 0.2.0 have in their rows."""
+    """Hide the passwords in commands, which the rows of an older peer or backup still have."""
     import pyarrow as pa
 
     received = versions.column("config").to_pylist()

@@ -124,16 +124,6 @@ def event_of(
     return event
 
 
-def without_defaults(event: Event) -> Event:
-    """Return an event as release 0.1.0 passed it on, with "" for a missing source or type.
-
-    >>> without_defaults({"source": DEFAULT_SOURCE, "type": "order"})
-    {'source': '', 'type': 'order'}
-    """
-    defaults = {"source": DEFAULT_SOURCE, "type": DEFAULT_TYPE}
-    return event | {name: "" for name, default in defaults.items() if event.get(name) == default}
-
-
 def identity_of(event: Event) -> tuple[str, str]:
     """Return the source and ID by which duplicates of an event are recognized.
 

@@ -575,7 +575,6 @@ def job_document(
         **({"schedule_seed": spec.schedule_seed} if spec.schedule_seed else {}),
         **({"separate_streams": True} if spec.separate_streams else {}),
         **({"keep_log": True} if spec.keep_log else {}),
-        **({"compatibility": [*map(str, spec.compatibility)]} if spec.compatibility else {}),
         "dependencies": dependencies_document(spec.dependencies, spec.namespace),
         "region_config": region_config_document(spec.region_config),
         "window": format_duration(spec.window_us),

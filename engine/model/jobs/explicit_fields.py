@@ -106,7 +106,6 @@ FIELDS: Final = (
     _field("schedule_seed"),
     _field("separate_streams"),
     _field("keep_log"),
-    _field("compatibility"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)

@@ -13,11 +13,9 @@ from engine.core.ids import Instant, JobId
 from engine.core.value import Value
 from engine.model.jobs.canary import Pins, ScheduleSpan
 from engine.model.jobs.code import Code
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.declared_inputs import Input
 from engine.model.jobs.dependencies import Dependencies
 from engine.model.jobs.region_config import RegionConfig
-from engine.model.jobs.release_marks import MARKED_BEHAVIORS, EarlierRelease
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
@@ -294,7 +292,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         fresh: whether each attempt starts with nothing but the code, and passes nothing on.
         template_secrets: the values of the job's template that its tags must not show, by
             variable. None if the request is not known to be filled in with them.
-        compatibility: the behaviors of earlier releases that the job relies on, ordered by name.
+        compatibility: read only by `engine.state.migrations`, and empty from log level 8 on.
         set_by_upgrade: the fields that still have the value that an upgrade wrote.
     """
 
@@ -351,7 +349,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     code: Code | None = None
     fresh: bool = False
     template_secrets: dict[str, str] | None = None
-    compatibility: tuple[Behavior, ...] = ()
+    compatibility: tuple[str, ...] = ()
     set_by_upgrade: tuple[str, ...] = ()
 
     @property
@@ -612,9 +610,9 @@ class Job(Value, frozen=True, kw_only=True):
     """The schedules before the latest trials and moves, until an edit replaces the schedule."""
     pinned: Pins = ()
     """The fire times that stay where they were decided, although the calendar has changed."""
-    upgraded_from: EarlierRelease | None = None
+    upgraded_from: str | None = None
     upgraded_version: int = 0
-    """With `upgraded_from`, the job's mark until it is converted; see `release_marks`."""
+    """With `upgraded_from`, the job's mark until it is converted; see `engine.state.migrations`."""
     is_last_in_namespace: bool = False
     """Marks the former version with which open runs finish after the job has moved."""
     secret_holders: tuple[SecretHolder, ...] | None = None
@@ -643,12 +641,7 @@ class Job(Value, frozen=True, kw_only=True):
         target = self.spec.target
         if target and (text := target.options.get("max_wait")):
             return parse_duration(text)
-        return self.spec.catch_up_us if self.keeps(Behavior.CATCH_UP_LIMITS_WORKER_WAIT) else None
-
-    def keeps(self, behavior: Behavior) -> bool:
-        """Return whether the job keeps a behavior of an earlier release."""
-        is_unconverted = behavior in MARKED_BEHAVIORS[self.upgraded_from]
-        return is_unconverted or behavior in self.spec.compatibility
+        return None
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""

@@ -57,11 +57,7 @@ class VersionOrigin(Value, frozen=True, kw_only=True):
 
     @property
     def comment(self) -> str:
-        """The comment to display with the version.
-
-        During a rolling upgrade it is all that is stored, so `former_origins` must be able to
-        read it.
-        """
+        """The comment to display with the version."""
         note = self.note
         if saving := self.saving:
             period = "30 days" if saving.period_s == MONTH_S else f"{saving.period_s} s"

@@ -11,7 +11,6 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.dependencies import Condition, Dependencies
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status
@@ -70,12 +69,22 @@ def previous_time(timeline: Sequence[WorkRecord], at: Instant) -> Instant:
 
 
 def required_work(
-    job: Job, at: Instant, own: Sequence[WorkRecord], upstream: Job, timeline: Sequence[WorkRecord]
+    job: Job,
+    at: Instant,
+    own: Sequence[WorkRecord],
+    upstream: Job,
+    timeline: Sequence[WorkRecord],
+    *,
+    accepts_old_success: bool = False,
 ) -> list[WorkRecord]:
-    """Return the work in an upstream's timeline that a job needs for the fire time `at`."""
+    """Return the work in an upstream's timeline that a job needs for the fire time `at`.
+
+    With `accepts_old_success`, which only old logs need, a success of a job without a schedule
+    satisfies every later fire time.
+    """
     if not upstream.spec.has_schedule:
         start = _required_start(upstream, timeline, own, at)
-        accepts_old = job.keeps(Behavior.OLD_MANUAL_SUCCESS_COUNTS) and job.spec.accepts_stand_ins
+        accepts_old = accepts_old_success and job.spec.accepts_stand_ins
         if start.run or not accepts_old:
             return [start]
     latest = latest_work(upstream.id, timeline, at)

@@ -468,7 +468,8 @@ _WEBHOOK_DEFAULTS: Final = webhook_document(Webhook(url=""))
 
 
 def recorded_document(job: Document) -> Document:
-    """Return a recorded job document with its webhook converted to the current format."""
+    """Return a recorded job document in the current format."""
+    job = {name: value for name, value in job.items() if name != "compatibility"}
     if webhook := job.get("webhook"):
         codes = status_codes_document(webhook.get("success_codes", ()))
         return job | {"webhook": _WEBHOOK_DEFAULTS | webhook | {"success_codes": codes}}

@@ -33,7 +33,6 @@ from engine.model.expressions.expression import (
     url_pieces_of,
     variable_names,
 )
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import JobSpec, Target
 from engine.model.runs.execution import Change
 from engine.model.runs.public_request import SERVER_OPTIONS
@@ -108,12 +107,9 @@ def evaluates_expressions(spec: JobSpec, stored: JobSpec | None) -> bool:
             for _, text in _texts(spec)
         )
         return uses_dates or any(step.has_expressions for step in spec.parts)
-    if not spec.inputs:  # declared inputs are of no use unless the request is evaluated
-        if Behavior.EXPRESSIONS_ARE_TEXT in spec.compatibility:
-            return False
-        had_text = stored and Behavior.EXPRESSIONS_ARE_TEXT in stored.compatibility
-        if stored and stored.has_same_request(spec) and not had_text:
-            return stored.has_expressions
+    # Declared inputs are of no use unless the request is evaluated.
+    if not spec.inputs and stored and stored.has_same_request(spec):
+        return stored.has_expressions
     has_escape = any(ESCAPED_MARK in text for _, text in _texts(spec))
     return has_escape or not _RUN_VARIABLES.isdisjoint(variables_read(spec))
 

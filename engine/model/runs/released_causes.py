@@ -11,7 +11,7 @@ from functools import lru_cache
 from typing import Final
 
 from engine.model.runs.cause import LOG_METHODS, Cause, shortened
-from engine.model.runs.cause_block import SEPARATOR, CauseBlock, find_cause_in_text
+from engine.model.runs.cause_block import CauseBlock, find_cause_in_text
 from engine.model.runs.error_lines import CandidateLine, find_error_line
 from engine.model.runs.execution import AttemptResult
 from engine.model.runs.http_errors import response_message
@@ -54,12 +54,3 @@ def _cause_text(
 
 def _single_line(response: str) -> CandidateLine | None:
     return find_error_line([CandidateLine(*line) for line in enumerate(plain_lines(response), 1)])
-
-
-@lru_cache(maxsize=256)
-def released_causes(block: str, excerpt: str) -> tuple[Cause, ...]:
-    """Return the causes that release 0.1.4 may have found in a log, given its present cause."""
-    lines = [block.partition(SEPARATOR)[0]]
-    if found := _single_line(excerpt):
-        lines.append(found.text)
-    return tuple(map(Cause.of_line, lines))

@@ -21,7 +21,6 @@ from engine.core.clock import FOREVER_US
 from engine.core.graphs import reachable
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import NO_RETRY_POLICY, Job, JobSpec, Target
 from engine.model.targets import options_of
 from engine.model.targets.workflow import (
@@ -310,7 +309,6 @@ def step_job(workflow: Job, node: str) -> Job | None:
         covers=workflow.spec.covers,
         code=workflow.spec.code if spec.has_workspace else None,
         fresh=workflow.spec.fresh,
-        compatibility=tuple(filter(workflow.keeps, Behavior)),
     )
     return Job(
         id=step_job_id(workflow.id, node),

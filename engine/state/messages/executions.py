@@ -19,7 +19,6 @@ from engine.model.runs.execution import AttemptResult, Change, Execution, Status
 from engine.model.runs.outcome import Outcome, outcome_of
 from engine.model.runs.reason import Obstacle, Reason
 from engine.model.runs.released_causes import released_cause_line
-from engine.model.runs.released_reasons import released_reason
 from engine.model.runs.sealed import is_sealed
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.event_documents import (
@@ -30,6 +29,7 @@ from engine.state.event_documents import (
     summary,
 )
 from engine.state.messages import Command, Event
+from engine.state.migrations.reasons import released_reason
 from engine.timing.schedule import Span
 
 USER_CANCELLATION: Final = "cancelled on request"

@@ -1,14 +1,11 @@
-"""Commands and events of saved SQL queries."""
+"""Commands and events of the saved queries in old logs. Today's are resources."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
-from engine.guard.need import Need, StateLookup
 from engine.model.jobs.job import Document
-from engine.model.saved_query import SavedQuery
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
+from engine.state.migrations.saved_queries import SavedQuery
 
 
 class SaveQuery(Command, frozen=True, kw_only=True):
@@ -22,12 +19,6 @@ class SaveQuery(Command, frozen=True, kw_only=True):
     query: SavedQuery
     if_version: int | None = None
 
-    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require `query:update` in both the query's new and its previous namespace."""
-        stored = known.saved_query(self.query.name)
-        for namespace in {self.query.namespace, stored.namespace if stored else ""} - {""}:
-            yield Need("query:update", namespace)
-
 
 class DeleteQuery(Command, frozen=True, kw_only=True):
     """Delete a saved query."""
@@ -36,11 +27,6 @@ class DeleteQuery(Command, frozen=True, kw_only=True):
 
     name: str
     if_version: int | None = None
-
-    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require `query:delete` in the query's namespace."""
-        if (stored := known.saved_query(self.name)) is not None:
-            yield Need("query:delete", stored.namespace, found=self.name)
 
 
 class QuerySaved(Event, frozen=True, kw_only=True):

@@ -10,9 +10,9 @@ from engine.model.runs.context import Trigger, fire_time_key
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome, outcome_of
 from engine.model.runs.reason import Reason
-from engine.model.runs.released_reasons import QUEUED, released_reason
 from engine.model.runs.work import WorkRecord, range_key
 from engine.state.dependency_state import FireOutcome
+from engine.state.migrations.reasons import QUEUED, released_reason
 from engine.state.state import State
 
 

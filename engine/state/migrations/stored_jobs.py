@@ -13,12 +13,11 @@ from typing import Any, Final
 import msgspec
 from msgspec import structs
 
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import COMMAND, Guarantee, Job, JobSpec
-from engine.model.jobs.release_marks import MARKED_BEHAVIORS, EarlierRelease
 from engine.model.resource import FROM_0_1_2
 from engine.model.runs.inputs import evaluates_expressions
 from engine.state.levels import Rules, rules_at
+from engine.state.migrations.behaviors import MARKED_BEHAVIORS, Behavior, EarlierRelease
 from engine.state.state import State
 
 _EVENT_VARIABLE: Final = re.compile(rb"\bevents?\b")
@@ -49,7 +48,7 @@ def mark_stored_rules(state: State, earlier: Rules) -> None:
 
 def with_mark_after_edit(job: Job, before: Job) -> Job:
     """Return an edited job. A new request ends the behaviors that only release 0.1.0 had."""
-    if job.upgraded_from is EarlierRelease.V0_1_0 and not job.spec.has_same_request(before.spec):
+    if job.upgraded_from == EarlierRelease.V0_1_0 and not job.spec.has_same_request(before.spec):
         return structs.replace(job, upgraded_from=EarlierRelease.V0_1_2)
     return job
 

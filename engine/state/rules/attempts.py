@@ -9,7 +9,6 @@ from msgspec import UNSET, structs
 from engine.core.ids import Instant
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.jobs.retry import retry_wait_us
-from engine.model.runs import released_reasons
 from engine.model.runs.attempt_trace import merged_lease_trace, unfinished_trace_json
 from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
@@ -30,6 +29,7 @@ from engine.state.messages.executions import (
     RunLabelled,
 )
 from engine.state.messages.workers import AttemptLeased
+from engine.state.migrations.reasons import UNCONFIRMED as RELEASED_UNCONFIRMED
 from engine.state.node_leases import is_command, is_on_node, lease_to_former_leader
 from engine.state.remote_attempts import (
     confirms_stop,
@@ -75,7 +75,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         ):
             late += 1
             continue
-        if not context.rules.records_work and result.error.endswith(released_reasons.UNCONFIRMED):
+        if not context.rules.records_work and result.error.endswith(RELEASED_UNCONFIRMED):
             result = structs.replace(result, is_unconfirmed=True)
         if result.report is not UNSET:
             result = recordable_result(result, context)

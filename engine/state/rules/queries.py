@@ -1,16 +1,17 @@
-"""State machine rules for the saved queries of releases up to 0.1.2. New ones are resources."""
+"""State machine rules for the saved queries in old logs. New ones are resources."""
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Final
 
-from engine.model.saved_query import NAME
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.queries import DeleteQuery, QueryDeleted, QuerySaved, SaveQuery
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
+NAME: Final = re.compile(r"[a-z0-9][a-z0-9_-]{0,79}")
 QUERIES_MAX: Final = 500
 
 

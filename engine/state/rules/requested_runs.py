@@ -9,13 +9,13 @@ from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.context import Deviation, RunContext, first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
-from engine.model.runs.released_reasons import released_reason
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
     CancelExecution,
     MarkRunDone,
     TriggerJob,
 )
+from engine.state.migrations.reasons import released_reason
 from engine.state.repeats import is_due_as_step, open_run, recent_outcome
 from engine.state.rules.cleanup import cancel_run
 from engine.state.rules.endings import stopped_for

@@ -135,7 +135,7 @@ def prepare_retry(flow: Flow, graph: Graph, rules: Rules) -> None:
             for results in (flow.known, flow.known_entries, flow.marks):
                 results.pop(name, None)
     elif rules.has_checkpoints:
-        from engine.model.workflows.repeats_before_level_5 import former_repeats
+        from engine.state.migrations.workflow_repeats import former_repeats
 
         repeated = former_repeats(graph, flow.failed, flow.succeeded)
     else:
@@ -210,7 +210,7 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
         if state.rules.repeats_undone_steps:
             repeats = _repeats(inner, graph, inner.effective)
         else:
-            from engine.model.workflows.repeats_before_level_5 import former_sub_run_repeats
+            from engine.state.migrations.workflow_repeats import former_sub_run_repeats
 
             repeats = former_sub_run_repeats(graph, done, inner.failed, inner.undone)
         flow.sub_runs.setdefault(part.node, {})[key] = done.without(graph, repeats.steps)

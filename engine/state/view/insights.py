@@ -5,8 +5,9 @@ from __future__ import annotations
 from engine.core.ids import Instant, JobId
 from engine.model.finding import Finding
 from engine.model.incident import Incident
+from engine.model.jobs.job import Job
 from engine.model.model_card import ModelCard
-from engine.model.saved_query import SavedQuery
+from engine.state.migrations.compatibility import CHANGES
 from engine.state.view.position import BaseView
 
 
@@ -39,15 +40,14 @@ class InsightView(BaseView):
         with self._lock:
             return dict(self._state.trainings)
 
-    def saved_queries(self) -> list[SavedQuery]:
-        """Return all saved queries, sorted by name."""
+    def jobs_changed_by_upgrade(self) -> list[tuple[Job, list[str]]]:
+        """Return the unedited jobs whose behavior a migration has changed, with the changes."""
         with self._lock:
-            queries = self._state.queries
-            return [queries[name] for name in sorted(queries)]
-
-    def saved_query(self, name: str) -> SavedQuery | None:
-        """Return the saved query with this name, or None."""
-        return self._state.queries.get(name)
+            return [
+                (job, [CHANGES[behavior] for behavior in notice.behaviors])
+                for key, notice in self._state.upgrade_notices.items()
+                if (job := self._state.jobs.get(key)) and job.is_unedited_since(notice.version)
+            ]
 
     def incidents(self) -> list[Incident]:
         """Return all stored incidents, in the order in which they were opened."""

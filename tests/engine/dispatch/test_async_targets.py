@@ -19,7 +19,6 @@ from engine.dispatch.http.async_targets import (
     with_callback,
 )
 from engine.dispatch.http.response_headers import ResponseMetadata, parse_response_metadata
-from engine.model.jobs.compatibility import Behavior
 from engine.model.runs.execution import AttemptOutcome, Execution, Lease, Status, Trigger
 from tests.kit.jobs import SECOND, known, spec
 
@@ -190,16 +189,10 @@ def _status() -> dict[str, Any]:
     return {"url": "http://a.example/s", "accepted": {"timeout": "1m"}}
 
 
-@pytest.mark.parametrize("behaviors", [(), (Behavior.UNKNOWN_STATE_IS_SUCCESS,)])
-@pytest.mark.parametrize(
-    ("body", "ended"),
-    [(b'{"state": "ready"}', True), (b'{"rows": 3}', True), (b'{"state": "waiting"}', False)],
-)
-def test_only_a_job_that_says_so_ends_with_an_unknown_state(behaviors, body, ended):
+@pytest.mark.parametrize("body", [b'{"state": "ready"}', b'{"rows": 3}', b'{"state": "waiting"}'])
+def test_an_unknown_state_is_not_a_success(body):
     request = async_request(Lease(status_url=URL, expects_state=True))
-    job_spec = structs.replace(request.job.spec, compatibility=behaviors)
-    request = structs.replace(request, job=structs.replace(request.job, spec=job_spec))
     verdict = interpret_async_response(
         request, 200, ResponseMetadata(), body, (GOOD, ""), is_lasting=False, now_us=SECOND
     )
-    assert (verdict.outcome is GOOD and not verdict.lease) == (ended and bool(behaviors))
+    assert verdict.outcome is not GOOD or verdict.lease

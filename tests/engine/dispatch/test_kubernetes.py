@@ -24,10 +24,10 @@ from tests.kit.jobs import known, spec
 POD = {"spec": {"containers": [{"name": "it", "image": "etl:2"}]}}
 
 
-def request_for(compatibility=None, **options: Any) -> Request:
+def request_for(**options: Any) -> Request:
     options = {"connection": "cluster", **options}
     dispatch = {"type": "kubernetes", "kubernetes": options}
-    fields = {"dispatch": dispatch, "timeout": "90s", "compatibility": compatibility}
+    fields = {"dispatch": dispatch, "timeout": "90s"}
     job = known("job_1", spec("etl", webhook=None, **fields))
     run = Execution(
         id="exe_1",
@@ -41,11 +41,9 @@ def request_for(compatibility=None, **options: Any) -> Request:
     return Request(execution=run, job=job, options=options_of(job.spec.target))
 
 
-def build_manifest(
-    template: dict[str, Any] = EMPTY, compatibility=None, **options: Any
-) -> dict[str, Any]:
+def build_manifest(template: dict[str, Any] = EMPTY, **options: Any) -> dict[str, Any]:
     """Return the Job manifest for a run."""
-    request = request_for(compatibility, **options)
+    request = request_for(**options)
     assert isinstance(request.options, Kubernetes)
     return job_manifest(template, request.options, request, "chronos-exe-1-1")
 
@@ -55,10 +53,9 @@ def first(job: dict[str, Any]) -> dict[str, Any]:
     return container
 
 
-@pytest.mark.parametrize("behaviors", [[], ["cronjob_decides_retries"]])
-def test_only_a_job_that_says_so_leaves_retries_to_its_cronjob(behaviors):
-    job = build_manifest({"spec": {"backoffLimit": 2, "template": POD}}, behaviors, cronjob="old")
-    assert ("backoffLimit" in inherited_fields(job)) == bool(behaviors)
+def test_the_retries_of_a_cronjob_do_not_replace_those_of_the_job():
+    job = build_manifest({"spec": {"backoffLimit": 2, "template": POD}}, cronjob="old")
+    assert "backoffLimit" not in inherited_fields(job)
 
 
 def test_an_image_becomes_a_job_that_is_tried_once() -> None:

@@ -52,7 +52,6 @@ def test_times_limits_and_descriptions_are_harmless(edit: dict[str, Any]) -> Non
         ({"dependencies": ["other"]}, "dependencies"),
         ({"inputs": [{"name": "table", "default": "a"}]}, "inputs"),
         ({"region_config": {"regions": ["eu"]}}, "region_config"),
-        ({"compatibility": ["shebang_is_comment"]}, "compatibility"),
         ({"mail_output": "a@example.com"}, "mail_output"),
         ({"keep_log": True}, "keep_log"),
         ({"tags": {"chronos-template-values": "{}"}}, "tags"),

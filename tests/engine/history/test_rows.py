@@ -7,11 +7,11 @@ import orjson
 import pytest
 from msgspec import structs
 
+from engine.history.migrations.schema import migrations
 from engine.history.storage import rows as rowing
 from engine.history.storage.columns import arrow_table
 from engine.history.storage.row_values import Rows
 from engine.history.storage.schema import EXECUTIONS, STORED
-from engine.history.storage.sqlfiles import migrations
 from engine.model.credentials.redaction import redacted_url
 from engine.model.runs.execution import AttemptOutcome, Status
 from engine.state.messages import COMMANDS, Rejected

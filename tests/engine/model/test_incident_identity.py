@@ -3,6 +3,7 @@
 import pytest
 
 from engine.model.incident_identity import IncidentIdentity, Topic
+from engine.state.migrations.incident_keys import identity_from_key
 from tests.kit.incidents import incident
 
 HASH, ROUTE, RULE = "0123456789abcdef", "fedcba9876543210", "rule/etl/night"
@@ -65,7 +66,7 @@ RELEASED_KEYS = {
 def test_a_released_key_and_its_identity_convert_to_each_other(key, fields):
     identity = IncidentIdentity(**{"topic": Topic.FAILED} | fields)
     assert identity.key == key
-    assert incident(key=key, jobs=("job_a", "job_a.load")).identity == identity
+    assert identity_from_key(key, ("job_a", "job_a.load")) == identity
 
 
 def test_a_recorded_identity_is_not_derived_from_the_key():

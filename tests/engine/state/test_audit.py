@@ -9,7 +9,6 @@ from engine.model.jobs.job import SecretHolder
 from engine.model.kinds.user import Identity
 from engine.model.runs.execution import AttemptResult
 from engine.model.runs.redaction import ErasureScope, Redaction
-from engine.model.saved_query import SavedQuery
 from engine.proof.head import AuditHead
 from engine.state.messages import Origin
 from engine.state.messages.audit import (
@@ -30,6 +29,7 @@ from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.queries import SaveQuery
 from engine.state.messages.targets import SwitchTarget
 from engine.state.messages.templates import PublishTemplate
+from engine.state.migrations.saved_queries import SavedQuery
 from engine.state.rules import audit
 from engine.state.snapshot import encode_state
 from tests.engine.state.machine import APPROVAL, HTTP, NOW, Machine

@@ -11,7 +11,6 @@ from engine.model.faults import FAULTS
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind, Incident
 from engine.model.runs.execution import Change, Lease
-from engine.model.saved_query import SavedQuery
 from engine.state.event_documents import EventContext, shorten_line
 from engine.state.messages.backfills import CancelBackfill
 from engine.state.messages.backups import AskBackup
@@ -25,7 +24,6 @@ from engine.state.messages.jobs import CreateJobs, DeleteJob, DisableJob, Update
 from engine.state.messages.models import TrainModels
 from engine.state.messages.owners import TransferOwnership
 from engine.state.messages.pauses import ResumeJobs
-from engine.state.messages.queries import DeleteQuery, SaveQuery
 from engine.state.messages.redrives import CancelRedrive
 from engine.state.messages.resources import ApplyResources
 from engine.state.messages.subscriptions import ResendEvents
@@ -118,7 +116,6 @@ def test_the_audit_subject_is_a_name_or_a_count(command, subject):
         (AskTrial(experiment="n/gone"), ["experiment:run n"]),
         (AnswerIncident(id="gone"), []),
         (ChangeFinding(id="gone", state=FindingState.MUTED), []),
-        (DeleteQuery(name="gone"), []),
         (save("future/n/x"), ["future:update n"]),
         (ApplyResources(delete=("future/n/x",)), ["future:delete n"]),
         (ApplyResources(delete=("secret/n/gone",)), ["secret:delete n"]),
@@ -198,12 +195,7 @@ def test_a_pause_belongs_to_the_namespace_of_its_scope(machine, scope, namespace
     assert needs(machine, ResumeJobs(id=pause)) == [f"pause:delete {namespace}".strip()]
 
 
-def test_moving_a_query_needs_both_namespaces(machine):
-    machine.ok(SaveQuery(query=SavedQuery(name="q", sql="")))
-    move = SaveQuery(query=SavedQuery(name="q", sql="", namespace="n"))
-    assert sorted(needs(machine, move)) == ["query:update default", "query:update n"]
-    assert needs(machine, DeleteQuery(name="q")) == ["query:delete default"]
-    assert origin_of("alice", move, machine.view).namespace == ""
+def test_a_new_job_is_audited_in_its_own_namespace(machine):
     assert (
         origin_of("alice", create(spec=spec(dependencies=["n/b"])), machine.view).namespace
         == "default"

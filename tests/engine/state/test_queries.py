@@ -2,10 +2,15 @@
 
 import pytest
 
-from engine.model.saved_query import SavedQuery
 from engine.state.messages.queries import DeleteQuery, SaveQuery
+from engine.state.migrations.saved_queries import SavedQuery
 from engine.state.rules import queries
 from tests.engine.state.machine import Machine
+
+
+@pytest.fixture
+def machine():
+    return Machine(4)
 
 
 def save(name="q", sql="select 1", **options):
@@ -19,10 +24,10 @@ def test_an_edit_adds_a_version_and_keeps_the_owner(level, version):
     machine.actor = "bob"
     assert machine.ok(save(sql="select 2", if_version=1)) == 2
     assert machine.ok(save(sql="select 2")) == version
-    query = machine.view.saved_query("q")
+    query = machine.state.queries["q"]
     assert (query.owner, query.updated_by) == ("alice", "bob")
     machine.ok(DeleteQuery(name="q"))
-    assert machine.view.saved_queries() == []
+    assert machine.state.queries == {}
 
 
 @pytest.mark.parametrize(

@@ -9,9 +9,9 @@ from engine.core.clock import from_datetime
 from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.outcome import STOPPED_SUFFIX
 from engine.model.runs.reason import Obstacle, Reason
-from engine.model.runs.released_reasons import OUTCOME_SQL
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import Fire, FiresSkipped, MarkRunDone, Skip, StartExecutions
+from engine.state.migrations.reasons import OUTCOME_SQL
 from engine.state.repeats import is_repeated_since, repair_position
 from tests.engine.state.machine import HOUR, MINUTE, ON_WORKER, ONCE, job_step
 from tests.kit.jobs import SECOND

@@ -1,16 +1,23 @@
-"""An upgrade writes what a job relies on into its document, and edits keep that."""
+"""An upgrade writes what a job relies on into its ordinary fields, or raises an alarm."""
+
+from functools import reduce
+from operator import getitem
 
 import pytest
 from msgspec import structs
 
+from app.node.health import upgrade_alarms
 from engine.core.errors import InvalidDocument
+from engine.core.version import LEVEL
+from engine.history.migrations.job_documents import stored_document
 from engine.model.jobs.compact_form import compact_document
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
 from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.target_document import recorded_document
 from engine.model.workflows.workflow import step_job
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.jobs import CreateJobs
+from engine.state.migrations.behaviors import worker_wait_us
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import HTTP, Machine, dispatch
 from tests.kit.jobs import SECOND, new_job
@@ -25,17 +32,21 @@ POLLED = {"webhook": {"url": "http://a.example/${{ event.type }}", "accepted": {
 LONG = "status_decides_long_response"
 
 
-def upgraded(level, fields, *, through_0_1_4=False):
-    """Return a job that was stored at a level, as it is after the upgrade."""
+def upgraded_machine(level, fields, through=()):
+    """Return a state with a job that was stored at a level, after entries of later levels."""
     machine = Machine(level)
     new = new_job("a", None, **fields)
     if level < 5:
         new = structs.replace(new, spec=structs.replace(new.spec, has_expressions=False))
     machine.ok(CreateJobs(jobs=(new,)))
-    for machine.level in (6, 7) if through_0_1_4 else (7,):
+    for machine.level in through:
         machine.do(Barrier())
     assert decode_state(encode_state(machine.state)) == machine.state
-    return machine.state.jobs["job_a"]
+    return machine
+
+
+def upgraded(level, fields, through=(LEVEL,)):
+    return upgraded_machine(level, fields, through).state.jobs["job_a"]
 
 
 def exported(job):
@@ -44,10 +55,9 @@ def exported(job):
 
 def source_of(job):
     """Return the file that the job's owner wrote before the upgrade."""
-    return {name: value for name, value in exported(job).items() if name not in UPGRADE_FIELDS}
+    return {name: value for name, value in exported(job).items() if name != "separate_streams"}
 
 
-UPGRADE_FIELDS = ("compatibility", "separate_streams")
 CASES = [
     (3, SCRIPT, ["shebang_is_comment"]),
     (3, APPROVED, ["approvers_by_client_name", "response_is_step_output"]),
@@ -66,23 +76,77 @@ CASES = [
 ]
 
 
-@pytest.mark.parametrize("through_0_1_4", [False, True])
+@pytest.mark.parametrize("through", [(7,), (6, 7)])
 @pytest.mark.parametrize(("level", "fields", "behaviors"), CASES)
-def test_a_job_lists_only_the_behaviors_that_affect_it(level, fields, behaviors, through_0_1_4):
-    job = upgraded(level, fields, through_0_1_4=through_0_1_4)
-    assert exported(job).get("compatibility", []) == behaviors
-    assert [*filter(job.keeps, sorted(Behavior))] == behaviors
+def test_level_7_lists_the_behaviors_that_affect_a_job(level, fields, behaviors, through):
+    job = upgraded(level, fields, through)
+    assert stored_document(job).get("compatibility", []) == behaviors
     assert not job.spec.separate_streams
+    # A rollback to that version, and an edit while nodes of 0.2.0 remain:
+    assert parse_job(recorded_document(stored_document(job)), job)[0] == job.spec
 
 
-@pytest.mark.parametrize(("level", "fields"), [*(case[:2] for case in CASES), (6, SCRIPT)])
-def test_a_copy_is_the_same_job_and_applying_any_form_is_no_edit(level, fields):
+WORKFLOW = dispatch(
+    "workflow", nodes={"call": HTTP, "run": {"type": "script", "config": {"run": "#!/bin/x\ntrue"}}}
+)
+
+
+@pytest.mark.parametrize("through", [(LEVEL,), (6, 7, LEVEL), (LEVEL, 7, LEVEL)])
+@pytest.mark.parametrize(
+    ("level", "fields", "path", "value"),
+    [
+        (3, SCRIPT, "dispatch.command.run", " #!/bin/sh -e\ntrue"),
+        (4, {}, "webhook.whole_response", False),
+        (5, ON_LAPTOP, "dispatch.command.max_wait", "3s"),
+        (3, WORKFLOW, "dispatch.workflow.nodes.run.config.run", " #!/bin/x\ntrue"),
+        (4, WORKFLOW, "dispatch.workflow.nodes.call.config.whole_response", False),
+    ],
+)
+def test_a_behavior_becomes_its_ordinary_equivalent(level, fields, path, value, through):
+    job = upgraded(level, fields, through)
+    assert reduce(getitem, path.split("."), exported(job)) == value
+    assert (job.version, job.spec.compatibility) == (1, ())
+
+
+@pytest.mark.parametrize(
+    ("level", "fields"), [*(case[:2] for case in CASES), (6, SCRIPT), (3, WORKFLOW)]
+)
+def test_applying_any_form_of_a_converted_job_is_no_edit(level, fields):
     job = upgraded(level, fields)
-    compact = compact_document(job, Defaults())
-    for document in (exported(job), compact):
-        assert parse_job(document)[0] == structs.replace(job.spec, set_by_upgrade=())
-    for document in (source_of(job), exported(job), compact, job_document(job)):
+    for document in (exported(job), compact_document(job, Defaults()), job_document(job)):
         assert parse_job(document, job)[0] == job.spec
+
+
+@pytest.mark.parametrize(
+    ("level", "fields", "changes"),
+    [
+        (3, APPROVED, ["approvers must name a service", "a step passes on its output"]),
+        (3, POLLED, ["an event without a source", "an unknown state"]),
+        (5, CRONJOB, ["its retry_policy applies"]),
+    ],
+)
+def test_a_behavior_without_an_equivalent_raises_one_alarm_until_an_edit(level, fields, changes):
+    machine = upgraded_machine(level, fields, (LEVEL,))
+    (alarm,) = upgrade_alarms(machine.view)
+    assert (alarm.subject, alarm.namespace) == ("default/a", "default")
+    assert all(text in alarm.message for text in ("default/a behaves differently", *changes))
+    machine.edit(description="checked", **fields)
+    assert [*upgrade_alarms(machine.view)] == []
+
+
+@pytest.mark.parametrize(("schedule", "alarms"), [("@manually", 1), ("@daily", 0)])
+def test_a_dependent_job_is_affected_only_by_an_upstream_without_a_schedule(schedule, alarms):
+    machine = Machine(5)
+    machine.add("load", schedule=schedule)
+    machine.add(dependencies=["load"])
+    machine.level = LEVEL
+    machine.do(Barrier())
+    assert len([*upgrade_alarms(machine.view)]) == alarms
+
+
+def test_the_field_is_refused_with_the_step_to_take():
+    with pytest.raises(InvalidDocument, match="is no longer a field"):
+        parse_job(exported(upgraded(6, {})) | {"compatibility": [LONG]})
 
 
 def test_a_job_keeps_its_behavior_until_all_nodes_can_convert_it():
@@ -91,7 +155,7 @@ def test_a_job_keeps_its_behavior_until_all_nodes_can_convert_it():
     machine.level = 6
     machine.do(Barrier())
     job = machine.state.jobs["job_a"]
-    assert (job.max_wait_us, job.spec.compatibility) == (3 * SECOND, ())
+    assert (worker_wait_us(job), job.spec.compatibility) == (3 * SECOND, ())
 
 
 def test_a_job_is_converted_once_even_if_the_level_drops():
@@ -100,36 +164,6 @@ def test_a_job_is_converted_once_even_if_the_level_drops():
     for machine.level in (6, 7):
         machine.do(Barrier())
     assert machine.state.jobs["job_a"] == job
-
-
-def test_the_wait_for_a_worker_follows_an_edited_catch_up_window():
-    job = upgraded(5, ON_LAPTOP)
-    spec, _ = parse_job(source_of(job) | {"catch_up_window": "9s"}, job)
-    assert unsaved_job(spec).max_wait_us == 9 * SECOND
-
-
-def test_a_new_request_keeps_only_the_behaviors_that_its_author_lists():
-    job = upgraded(3, POLLED)
-    request = {"webhook": {"url": "http://b.example/${{ run.id }}"}}
-    for document in (source_of(job), job_document(job)):
-        spec, _ = parse_job(document | request, job)
-        assert (spec.compatibility, spec.has_expressions) == ((LONG,), True)
-    spec, _ = parse_job(exported(job) | request, job)
-    assert (spec.compatibility, spec.has_expressions) == (job.spec.compatibility, False)
-
-
-def test_a_copy_is_edited_like_its_original():
-    job = upgraded(3, POLLED)
-    copy = unsaved_job(parse_job(exported(job))[0])
-    assert parse_job(source_of(job), copy)[0] == copy.spec
-    patched = job_document(copy) | {"webhook": {"url": "http://b.example/"}}
-    assert parse_job(patched, copy)[0].compatibility == (LONG,)
-
-
-def test_an_empty_list_selects_todays_behavior():
-    job = upgraded(3, POLLED)
-    spec, _ = parse_job(source_of(job) | {"compatibility": []}, job)
-    assert spec == parse_job(source_of(job))[0]
 
 
 def test_a_value_that_a_user_wrote_is_removed_with_its_line():
@@ -151,15 +185,3 @@ def test_a_short_document_is_no_edit_of_the_job_that_it_created_before_the_upgra
 def test_steps_have_the_fields_of_their_workflow():
     nodes = {"call": HTTP, "run": {"type": "script", "config": {"run": "true"}}}
     assert step_job(upgraded(6, dispatch("workflow", nodes=nodes)), "run").spec.separate_streams
-    step = step_job(upgraded(4, dispatch("workflow", nodes=nodes)), "call")
-    assert step.keeps(Behavior.STATUS_DECIDES_LONG_RESPONSE)
-
-
-@pytest.mark.parametrize(
-    ("value", "message"),
-    [(["shebang_comment"], "did you mean shebang_is_comment"), ("0.1.2", "is not a list")],
-)
-def test_an_unknown_behavior_is_refused(value, message):
-    with pytest.raises(InvalidDocument) as refusal:
-        parse_job(source_of(upgraded(6, {})) | {"compatibility": value})
-    assert message in str(refusal.value.problems[0])

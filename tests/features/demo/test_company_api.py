@@ -18,7 +18,7 @@ JOB = {"schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
 def contents(api_node: ApiNode) -> list[Any]:
     view = api_node.store.view
-    return [*view.jobs(), *view.resources(), *view.calendars(), *view.saved_queries()]
+    return [*view.jobs(), *view.resources(), *view.calendars()]
 
 
 @pytest.mark.parametrize(

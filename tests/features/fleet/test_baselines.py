@@ -7,12 +7,10 @@ import re
 import shlex
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import closing
-from hashlib import sha256
 from itertools import count
 from pathlib import Path
 from typing import Any
 
-import msgspec
 import pytest
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
@@ -132,22 +130,6 @@ class Fleet:
     def run(self, *words: str, stdin: str | None = None) -> Result:
         env = {"CHRONOS_URL": self.served.url}
         return CliRunner().invoke(app, words, input=stdin, env=env, catch_exceptions=False)
-
-    async def store(self, key: str, own: Json) -> None:
-        resource = self.api_node.store.view.resource(key)
-        assert resource is not None
-        await self.api_node.gate.resources.save_internal_data(
-            resource, own, actor="old", request_id="", comment=""
-        )
-
-    async def push_as_first_release(self, *received: str) -> None:
-        """Store what release 0.1.0 stored for a push, and for the members that received it."""
-        documents = self.client.baselines.read(self.name)["documents"]
-        digest = sha256(msgspec.json.encode(documents, order="sorted")).hexdigest()
-        await self.store(f"baseline//{self.name}", {"pushed": digest})
-        record = {"digest": digest, "things": [f"semaphore/default/{self.name}"]}
-        for name in received:
-            await self.store(f"cluster//{name}", {"brought": {self.name: record}})
 
 
 @pytest.fixture(scope="module")
@@ -395,36 +377,6 @@ async def test_write_without_an_effect_is_reported_as_drift(fleet: Fleet, eu: Me
 
 
 @pytest.mark.slow
-async def test_a_push_of_the_first_release_stays_in_force(
-    fleet: Fleet, eu: Member, us: Member
-) -> None:
-    fleet.join("us", us.url)
-    fleet.edit(fleet.semaphore(2), drift="report")
-    await fleet.push_as_first_release("eu")
-    eu.set_permits(fleet.name, 7)
-    expected = {"eu": "drifted", "us": "unpushed"}
-    assert await fleet.poll() == expected
-    fleet.edit(fleet.semaphore(3), drift="heal")
-    assert await fleet.poll() == expected
-    assert (eu.permits(fleet.name), us.permits(fleet.name)) == (7, None)
-
-
-@pytest.mark.slow
-async def test_a_push_of_the_first_release_waits_while_its_documents_differ(
-    fleet: Fleet, eu: Member
-) -> None:
-    fleet.edit(fleet.semaphore(2))
-    await fleet.push_as_first_release("eu")
-    fleet.edit(fleet.semaphore(3))
-    await fleet.poll()
-    assert "push again" in fleet.status()["eu"]["why"]
-    assert eu.permits(fleet.name) is None
-    fleet.edit(fleet.semaphore(2))
-    await fleet.poll()
-    assert eu.permits(fleet.name) == 2
-
-
-@pytest.mark.slow
 def test_a_refused_plan_shows_every_reason_and_fails(fleet: Fleet, eu: Member, us: Member) -> None:
     fleet.join("us", us.url)
     us.hook = unavailable
@@ -448,15 +400,13 @@ async def test_a_member_has_the_version_of_its_oldest_node(
 ) -> None:
     fleet.join("eu", eu.url, wave=1, proof="0s")
     fleet.join("us", us.url, wave=2)
-    for versions, level, wanted, expected in (
-        (["10.0", "9.0"], 5, "v10", "eu\n"),
-        (["10.0", "10.0.dev0"], 5, "v10", "eu\n"),
-        (["10.0", "10.1"], 5, "v10", "us\n"),
-        (["0.1.4.dev0", "0.1.2"], 4, "0.1.3", "eu\n"),
-        (["0.1.4.dev0", "0.1.2"], 5, "0.1.3", ""),  # release 0.1.3, so both are upgraded
+    for versions, wanted, expected in (
+        (["10.0", "9.0"], "v10", "eu\n"),
+        (["10.0", "10.0.dev0"], "v10", "eu\n"),
+        (["10.0", "10.1"], "v10", "us\n"),
     ):
         nodes = [{"version": version} for version in versions]
-        status = {"version": versions[0], "leader": "a", "cluster_level": level, "nodes": nodes}
+        status = {"version": versions[0], "leader": "a", "nodes": nodes}
         response = JSONResponse({"data": status})
         eu.hook = lambda scope, r=response: r if scope["path"].endswith("/status") else None
         await fleet.poll()

@@ -3,7 +3,7 @@
 import pytest
 from msgspec import structs
 
-from engine.history.former_origins import origin_from_comment
+from engine.history.migrations.origins import origin_from_comment
 from engine.history.queries.version_origins import imported_versions, versions_by_origin
 from engine.model.jobs.origin import OriginKind, PredictedPeak, PredictedSaving, VersionOrigin
 from engine.state.messages.jobs import UpdateJob

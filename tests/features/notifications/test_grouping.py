@@ -5,9 +5,8 @@ from string import ascii_lowercase
 import pytest
 from msgspec import UNSET, structs
 
-from app.features.notifications.planning import plan
 from engine.state.messages.incidents import AnswerIncident, SnoozeIncident
-from tests.kit.features import notifier as scenarios
+from engine.state.migrations.incidents import convert_incidents
 from tests.kit.features.notifier import (
     COMMAND,
     HOUR,
@@ -240,39 +239,19 @@ def test_a_cause_that_returns_while_dependents_await_repair_pages_again(chain):
     assert lose_night(chain) == OPENED
 
 
-def plan_without_identities(*args):
-    return [structs.replace(incident, recorded_identity=UNSET) for incident in plan(*args)]
-
-
-def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs(monkeypatch):
+def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs():
     story = NotifierScenario(*"ab", **COMMAND)
     story.define("rule", "default", channels=["ops"])
-    with monkeypatch.context() as older:
-        older.setattr(scenarios, "plan", plan_without_identities)
-        fail(story, "a", NO_DATABASE)
-        assert settle(story) == OPENED
-        deliver(story)
+    fail(story, "a", NO_DATABASE)
+    assert settle(story) == OPENED
+    deliver(story)
+    older = structs.replace(story.incident, recorded_identity=UNSET)
+    story.log.state.incidents[older.id] = older
+    convert_incidents(story.log.state)
     story.log.now += HOUR
     fail(story, "b", NO_DATABASE)
     assert settle(story) == UPDATED
-    assert not story.incident.recorded_identity
     assert story.incident.jobs_total == 2
-
-
-def test_an_incident_of_an_earlier_release_continues_however_its_cause_is_worded(monkeypatch):
-    story = NotifierScenario("a", **COMMAND)
-    with monkeypatch.context() as older:
-        older.setattr(scenarios, "plan", plan_without_identities)
-        fail(story, "a", "did not finish within 1.0 s")
-        assert settle(story) == OPENED
-        deliver(story)
-    for expected in (UPDATED, []):
-        story.log.now += 2 * HOUR
-        fail(story, "a", "exceeded the job's timeout of 1s")
-        assert settle(story) == expected
-        deliver(story)
-    assert open_titles(story) == ["a failed"]
-    assert story.incident.cause.endswith("timeout of 1s")
 
 
 def test_a_new_incident_records_its_identity(story):

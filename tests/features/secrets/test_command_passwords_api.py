@@ -4,7 +4,7 @@ import pytest
 
 from app.writes import jobs as job_writes
 from engine.history.export.files import REWRITE_MARKER_PREFIX
-from engine.history.storage.stored_passwords import hide_stored_passwords
+from engine.history.migrations.passwords import hide_stored_passwords
 from tests.kit.adopted_machine import AdoptedMachine
 
 PASSWORD = "hunter2canary"

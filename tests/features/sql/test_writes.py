@@ -4,19 +4,31 @@ import json
 
 import pytest
 
-from engine.model.saved_query import SavedQuery
+from app.features.sql.saved_queries import built_in_names, is_reserved
+from engine.state.entry import Entry, encode
+from engine.state.messages.cluster import Barrier
 from engine.state.messages.queries import SaveQuery
+from engine.state.migrations.saved_queries import SavedQuery
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import open_api_node
 
 URL = "/api/v1/queries/mine"
 
 
+def store_as_earlier_release(api_node, name, versions):
+    store = api_node.store
+    for number in range(1, versions + 1):
+        store.index += 1
+        command = SaveQuery(query=SavedQuery(name=name, sql=f"SELECT {number}"))
+        entry = Entry(at=store.now_us(), actor="ann", request_id="", command=command, level=4)
+        api_node.replica.apply(store.index, encode(entry))
+    store.apply(Barrier())
+
+
 @pytest.fixture
 def earlier(api_node):
     """A query of 0.1.2 at version 3."""
-    for number in (1, 2, 3):
-        api_node.store.apply(SaveQuery(query=SavedQuery(name="mine", sql=f"SELECT {number}")))
+    store_as_earlier_release(api_node, "mine", 3)
 
 
 async def edit(client, version, **fields):
@@ -25,13 +37,18 @@ async def edit(client, version, **fields):
     return body["data"]["version"] if body["success"] else body["error"]["code"]
 
 
-async def test_an_earlier_query_continues_its_versions(api_node, client, earlier):
+async def test_an_earlier_query_continues_its_versions(client, earlier):
     assert await edit(client, 3, sql="SELECT 3") == 3
     assert await edit(client, 3, sql="SELECT $n", parameters=[{"name": "n", "default": 4}]) == 4
     assert (await client.post(f"{URL}/run", json={})).json()["data"]["rows"] == [[4]]
     assert await edit(client, 1, sql="SELECT 'stale'") == "CONFLICT"
     assert await edit(client, 4, sql="SELECT 5", namespace="web") == 5
-    assert not api_node.store.view.saved_query("mine")
+
+
+async def test_an_earlier_query_keeps_its_name_if_a_built_in_one_has_it_now(api_node, client):
+    name = next(filter(is_reserved, built_in_names()))
+    store_as_earlier_release(api_node, name, 1)
+    assert (await client.get(f"/api/v1/queries/{name}")).json()["data"]["sql"] == "SELECT 1"
 
 
 async def test_an_applied_query_continues_the_versions_of_an_earlier_one(client, earlier):
@@ -42,7 +59,7 @@ async def test_an_applied_query_continues_the_versions_of_an_earlier_one(client,
 
 async def test_moving_a_query_needs_the_permission_to_update_in_both_namespaces(tmp_path):
     async with open_api_node(tmp_path, config_with_auth(str(tmp_path))) as (api_node, client):
-        api_node.store.apply(SaveQuery(query=SavedQuery(name="mine", sql="SELECT 1")))
+        store_as_earlier_release(api_node, "mine", 1)
         role = {"name": "editor", "permissions": ["execution:read", "query:update"]}
         assert (await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))).is_success
         outsider = await issue_key(client, "eve", ["editor"], "web")
@@ -68,7 +85,7 @@ def test_saving_replaces_the_query_of_that_name_in_any_namespace(run, fields):
 @pytest.mark.parametrize("user", ["report_definitions", "jobs"])
 async def test_a_query_in_use_is_neither_deleted_nor_moved(api_node, client, user, is_earlier):
     if is_earlier:
-        api_node.store.apply(SaveQuery(query=SavedQuery(name="mine", sql="SELECT 1")))
+        store_as_earlier_release(api_node, "mine", 1)
     else:
         await client.post("/api/v1/queries", json={"name": "mine", "sql": "SELECT 1"})
     job = {"schedule": "@daily", "dispatch": {"type": "report", "report": {"kind": "default/mine"}}}

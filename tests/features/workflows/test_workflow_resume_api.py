@@ -2,7 +2,6 @@
 
 import pytest
 
-from engine.history.storage.transfer import SCHEMA, unpack
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
 from tests.kit.features.workflows import (
@@ -229,17 +228,6 @@ async def test_an_ambiguous_at_most_once_step_is_repeated_only_by_force(workflow
     assert "step pay is at_most_once" in await workflows.rejection(run)
     await workflows.resume(run, force=True)
     assert workflows.called == ["pay"]
-
-
-@pytest.mark.slow
-async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(workflows, api_node):
-    await workflows.create({"fan": call("${{ item }}", each="['a']")})
-    await workflows.start()
-    for schema, has_records in ((9, False), (SCHEMA, True)):
-        _, tables = unpack(
-            api_node.history.export_range(0, api_node.history.watermark, schema=schema), 0
-        )
-        assert ("workflow_records" in tables) is has_records
 
 
 CHECK = {"type": "condition", "config": {"expression": "false"}}

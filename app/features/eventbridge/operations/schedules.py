@@ -29,7 +29,7 @@ from engine.state.view import View
 _CHRONOS_ONLY_FIELDS: Final = (
     *("semaphores", "on_full", "calendar", "on_closed", "inputs", "success_condition"),
     *("dependencies", "region_config", "anomaly_sensitivity", "pause_after_failures", "metrics"),
-    *("mail_output", "schedule_seed", "compatibility"),
+    *("mail_output", "schedule_seed"),
 )
 """Job fields that AWS clients cannot send, and that an update therefore preserves."""
 

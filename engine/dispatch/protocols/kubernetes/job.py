@@ -10,7 +10,6 @@ from engine.core.durations import parse_duration
 from engine.dispatch.commands import order_of
 from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.dispatcher import Request
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.explicit_fields import is_explicit
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
@@ -19,7 +18,7 @@ RUN: Final = "chronos/execution-id"
 """The label that identifies all Kubernetes Jobs of a run."""
 INHERITED: Final = "chronos/inherited"
 """The annotation that lists the fields of a CronJob that take the place of Chronos's defaults."""
-_INHERITABLE: Final = {"activeDeadlineSeconds": "timeout", "backoffLimit": "retry_policy"}
+_INHERITABLE: Final = {"activeDeadlineSeconds": "timeout"}
 TERMINATION_MESSAGE_PATH: Final = "/dev/termination-log"
 DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
@@ -49,7 +48,6 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
         field
         for field, setting in _INHERITABLE.items()
         if options.cronjob and field in spec and not is_explicit(request.job.spec, setting)
-        if field != "backoffLimit" or request.job.keeps(Behavior.CRONJOB_DECIDES_RETRIES)
     ]
     notes |= {INHERITED: ",".join(inherited)} if inherited else {}
     pod = spec["template"]["spec"]

@@ -122,7 +122,6 @@ class KubernetesRun(RemoteWork):
         if "activeDeadlineSeconds" in inherited_fields(job):
             self.timeout_us = spec["activeDeadlineSeconds"] * SECOND_US
         self._open_logs(job)
-        self.allows_retry = "backoffLimit" not in inherited_fields(job)
         self._listeners.enter_context(self._job_informer.listen(run, self._on_job))
         self._listeners.enter_context(self._pod_informer.listen(run, self._on_pod))
 

@@ -26,7 +26,6 @@ from engine.dispatch.stoppable import StoppableDispatcher
 from engine.dispatch.timeout_text import within_timeout
 from engine.logs.writer import LogWriter
 from engine.model.connection import Connection
-from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.server import hosts_of
@@ -57,8 +56,6 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
         """Run the job's command over SSH and report it in the same form as a local command."""
         order, options = order_of(request), request.options
         assert isinstance(options, Options)
-        if request.job.keeps(Behavior.SHEBANG_IS_COMMENT):  # see `order_of`
-            options = options.model_copy(update={"run": order.options["run"]})
         started_us, begun_us = self._clock.now_us(), self._clock.monotonic_us()
         store = self.limits.logs if order.stores_log else None
         with closing(LogWriter(store, order.log_id)) as log:

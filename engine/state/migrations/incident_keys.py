@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
-from functools import lru_cache
 from typing import Final
 
 from engine.core.alarms import AlarmCode
@@ -32,7 +31,6 @@ def identity_from_key(key: str, jobs: Collection[JobId]) -> IncidentIdentity:
     return _converted(key, last_word if last_word in jobs else "")
 
 
-@lru_cache(maxsize=4_096)  # the notifier reads every incident in each round
 def _converted(key: str, job: JobId) -> IncidentIdentity:
     prefix, _, rest = key.partition(":")
     identity = _of_alarm(rest) if prefix == "alarm" else _of_jobs(key, job)

@@ -1,0 +1,34 @@
+"""Runs the conversions that the first entry of a log format level calls for."""
+
+from __future__ import annotations
+
+from engine.state.levels import Rules
+from engine.state.migrations.compatibility import remove_compatibility
+from engine.state.migrations.conversion import convert_records
+from engine.state.migrations.fleet_pushes import convert_pushes
+from engine.state.migrations.incidents import convert_incidents
+from engine.state.migrations.stored_jobs import convert_stored_jobs, mark_stored_jobs
+from engine.state.state import State
+
+
+def migrate(state: State, rules: Rules, replaced_level: int) -> None:
+    """Convert a state for an entry with other rules. `state.level` is still the earlier level."""
+    if rules.keeps_behavior_of_stored_jobs and not state.has_marked_jobs:
+        mark_stored_jobs(state, replaced_level)
+    if rules.shows_behavior_in_documents and not state.has_converted_jobs:
+        convert_stored_jobs(state)
+    if rules.records_work and not state.records_work:
+        convert_records(state)
+    # These find nothing to do if the level drops and rises again.
+    if rules.has_only_current_records and not state.rules.has_only_current_records:
+        remove_compatibility(state)
+        _convert_queries(state)
+        convert_incidents(state)
+        convert_pushes(state)
+
+
+def _convert_queries(state: State) -> None:
+    for query in state.queries.values():
+        resource = query.as_resource()
+        state.resources.setdefault(resource.key, resource)  # an edit has made a resource already
+    state.queries = {}
