@@ -36,7 +36,7 @@ _WARNINGS_MAX: Final = 1_000
 class Admission(NamedTuple):
     """The account that a principal maps to. If refused, `refusal` is a `LOGIN_FAILURES` key.
 
-    `former_name` is a service client's name in release 0.1.0. If it has roles, it is the `alias`.
+    `former_name` is a service client's name without `client:`. If it has roles, it is the `alias`.
     """
 
     name: str

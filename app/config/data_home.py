@@ -1,6 +1,6 @@
 """The default data directories, which are in the user's data directory.
 
-Up to release 0.2.0, they were in `data/var` below the current directory or the checkout. Such a
+Earlier releases kept them in `data/var` below the current directory or the checkout. Such a
 directory is moved once.
 """
 

@@ -4,8 +4,8 @@ In an alert rule or a report, it means all namespaces for a caller who may read 
 anyone else it means their own, which is written into the stored document. A document that omits the
 field keeps the stored scope, whoever saves it. An explicit value is stored or refused.
 
-A team that may read all namespaces gets its own for the forms that 0.1.3 introduced, because no
-release gave those a wider scope. The response names the scope that such a team's document gets.
+A team that may read all namespaces gets its own for the forms that came with scopes, because no
+release gave those a wider one. The response names the scope that such a team's document gets.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from engine.model.kinds import NAME, ValidatedResource
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rule import ANY_NAMESPACE, DEFAULT_RULE, RuleSpec, channel_keys
 from engine.model.pause import Scope, ScopeKind
-from engine.model.resource import FROM_0_1_2, Resource, key_of
+from engine.model.resource import FROM_BEFORE_SCOPES, Resource, key_of
 from engine.state.view import View
 
 _OWN_NAMESPACE_ALERTS: Final = frozenset({AlertKind.SUCCEEDED, AlertKind.APPROVAL})
@@ -93,8 +93,8 @@ def scoped_rule(
         return rule
     before = RuleSpec.model_construct(**stored.body) if stored else None
     namespaces = _rule_namespaces(rule, spec, before, actor, is_explicit=is_explicit)
-    is_from_0_1_2 = stored and FROM_0_1_2 in stored.own and not namespaces
-    if spec.is_cluster_wide and not is_from_0_1_2:
+    is_from_before_scopes = stored and FROM_BEFORE_SCOPES in stored.own and not namespaces
+    if spec.is_cluster_wide and not is_from_before_scopes:
         is_team = _only_reads_everywhere(actor, "rule:update" if before else "rule:create")
         _warn_about_rule(rule, spec, namespaces, names_any_scope=is_team and not is_explicit)
     return rule._replace(body=rule.body | {"namespaces": namespaces}) if namespaces else rule
@@ -234,18 +234,18 @@ def scoped_pause(scope: Scope, actor: str) -> Scope:
 
 
 def keeps_earlier_scope(view: View, rule: Resource) -> bool:
-    """Return whether an alert rule is from 0.1.2 or earlier, and may still read all namespaces.
+    """Return whether an alert rule is older than scopes, and may still read all namespaces.
 
     A rule is suspended if its owner may not read them, but that check needs an owner.
     """
-    if FROM_0_1_2 not in rule.own:
+    if FROM_BEFORE_SCOPES not in rule.own:
         return False
     ownership = view.ownerships().get(rule.key)
     return ownership is None or bool(ownership.owner)
 
 
 def has_unlisted_scope(view: View, rule: Resource) -> bool:
-    """Return whether a team's rule reports all namespaces only because it is from 0.1.2."""
+    """Return whether a team's rule reports all namespaces only because it predates scopes."""
     spec = RuleSpec.model_construct(**rule.body)
     is_teams = rule.namespace != GLOBAL_CHANNEL_NAMESPACE
     states_scope = spec.namespaces or _has_selectors(spec)

@@ -105,6 +105,7 @@ class AlarmCode(StrEnum):
     TRACES_LOST = "traces_lost", f"{_HELP}#integrations"
     # Regions and fleets
     REGION_AWAY = "region_away", f"{_HELP}#regions-and-fleets"
+    REGION_OUTDATED = "region_outdated", f"{_HELP}#regions-and-fleets"
     REGION_SILENT = "region_silent", f"{_HELP}#regions-and-fleets"
     SHARED_RUNS_OVERDUE = "shared_runs_overdue", f"{_HELP}#regions-and-fleets"
     JOBS_MISPLACED = "jobs_misplaced", f"{_HELP}#regions-and-fleets"

@@ -21,7 +21,7 @@ class Caller(str):
 
     `address` is the address that the call came from, or empty if unknown. `granters` returns some
     users who can grant more permissions. A plain string in place of a `Caller` stands for the node
-    itself, which may do everything. `former_name` is what release 0.1.0 called a service client.
+    itself, which may do everything. `former_name` is a service client's name without `client:`.
     """
 
     __slots__ = ("access", "address", "former_name", "granters")

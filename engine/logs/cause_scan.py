@@ -1,8 +1,4 @@
-"""Scans a failed attempt's log for the lines that may explain the failure.
-
-A running worker of release 0.1.4 imports this module only when a command fails, which can be after
-pip has replaced it. It must therefore import only names that that release had.
-"""
+"""Scans a failed attempt's log for the lines that may explain the failure."""
 
 from __future__ import annotations
 
@@ -16,7 +12,6 @@ from engine.model.runs.error_lines import (
     EXAMINED_CHARS_MAX,
     KEYWORDS,
     CandidateLine,
-    find_error_line,
 )
 from engine.model.runs.log_text import plain_line
 
@@ -28,11 +23,6 @@ LAST_STDERR_LINES: Final = 20
 DISTINCT_LINES_MAX: Final = 10_000
 _KEYWORDS: Final = [keyword.encode() for keyword in KEYWORDS]
 _DIGITS: Final = b"123456789"  # not 0, so that "0 errors" differs from "3 errors"
-
-
-def find_cause_line(log: LogReader) -> CandidateLine | None:
-    """Return the one line that explains a failure, for a running worker of release 0.1.4."""
-    return find_error_line(candidate_lines(log))
 
 
 def candidate_lines(log: LogReader) -> list[CandidateLine]:

@@ -258,7 +258,7 @@ class LogStore:
         return self.disk().shortage(self.used(), self.disk_bytes_max)
 
     def archive_loose(self, most: int | None = None) -> None:
-        """Move finished and idle logs into the archive. This also converts those of 0.1.4."""
+        """Move finished and idle logs into the archive."""
         files = islice(self.loose_files(), most)
         while batch := [*islice(files, BATCH_LOGS)]:
             with self._lock:
@@ -276,7 +276,7 @@ class LogStore:
             return False
 
     def remove_all_empty_folders(self) -> None:
-        """Free the inodes of the folders that release 0.1.4 left behind."""
+        """Free the inodes of the folders that older releases left behind."""
         with self._lock:
             self._remove_if_empty(self.folder.glob("??/"))
 

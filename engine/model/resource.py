@@ -31,8 +31,8 @@ CLUSTER_SETTINGS: Final = "cluster.settings"
 BASELINE: Final = "baseline"
 REGION: Final = "region"
 PLACEMENT: Final = "placement"
-FROM_0_1_2: Final = "from_0_1_2"
-"""In `Resource.own`, marks an alert rule that was last applied by release 0.1.2 or earlier."""
+FROM_BEFORE_SCOPES: Final = "from_0_1_2"
+"""In `Resource.own`, marks an alert rule that was last applied before rules had a scope."""
 
 
 def key_of(kind: str, namespace: str, name: str) -> str:

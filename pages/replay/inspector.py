@@ -16,8 +16,8 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import section
 from engine.model.runs.cause import LOG_METHODS
 from engine.model.runs.log_text import plain_lines
-from engine.model.runs.released_causes import cause_in_response
 from engine.model.runs.stack import frame_in
+from engine.model.runs.text_causes import cause_in_response
 from pages.changes.changes import new_columns
 from pages.executions.run_output import SHORT_CHARS_MAX, SHORT_LINES_MAX, show_text
 from pages.files.file_card import ResultFile, file_card

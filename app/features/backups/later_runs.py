@@ -190,7 +190,7 @@ class LaterRuns:
         if table is not None:
             is_later = pc.field("recorded_at").cast("int64") > after_us
             table = table.filter(is_later & (pc.field("attempts") > 0))
-            if "work_key" not in table.column_names:  # written by release 0.1.3 or earlier
+            if "work_key" not in table.column_names:  # an old backup
                 table = table.append_column("work_key", pa.nulls(len(table)))
             *texts, times = table.select(LaterRun._fields).columns
             yield from map(LaterRun, *(c.to_pylist() for c in (*texts, times.cast("int64"))))

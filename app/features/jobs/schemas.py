@@ -310,7 +310,7 @@ class Job(JobDocument):
     last_run: str | None
     last_status: NotRequired[Status | None]
     health: NotRequired[HealthName]
-    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
+    """The job's current state."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]

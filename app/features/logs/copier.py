@@ -99,10 +99,7 @@ class LogCopier:
         """Return a page of a node's logs, newest first, or raise `NotReady`."""
         query = urlencode({"since_us": since_us, "before_us": before[0], "before": before[1]})
         listed = await self._call(url, "GET", f"{PATH}?{query}", list[tuple[LogId, int, Instant]])
-        # A node of release 0.1.4 lists all of its logs, in no order.
-        files = (LogFile(*fields) for fields in listed)
-        wanted = (file for file in files if (since_us, "") < file.position < before)
-        return sorted(wanted, key=lambda file: file.position, reverse=True)
+        return [LogFile(*fields) for fields in listed]
 
     async def fetch(self, log: LogId) -> None:
         """Complete this node's copy of a log from the node that has the most of it, if any."""

@@ -26,7 +26,7 @@ class Rule(NamedTuple):
         overrides: the rules that take precedence over it; see `applies_to`.
         is_demo: the demo company created the rule.
         recipients: the keys of the channels that it names, also through on-call schedules.
-        reports_all: it reports every namespace to any of its channels, as release 0.1.2 did.
+        reports_all: it reports every namespace to any of its channels, as the oldest rules do.
     """
 
     key: str

@@ -17,6 +17,7 @@ from app.features.regions.locator import JobLocator
 from app.node.leader_calls import LeaderClient
 from app.node.remote_clusters import ClusterConnector
 from app.writes.refused import Refused
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError, NotReady
 from engine.core.supervisor import spawn
@@ -120,6 +121,7 @@ class Regions:
         try:
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(self._hand_off(peer))
+                tasks.create_task(self._links.watch_releases(self._known_regions))
                 await peer.run()
         finally:
             self._turns.peer = None
@@ -243,7 +245,9 @@ class Regions:
         return msgspec.to_builtins(response)
 
     def _require_known_region(self, peer: Peer, name: str) -> None:
-        """Refuse a request from a region that has not been declared in this one."""
+        """Refuse a request from a region that has not been declared in this one, or is too old."""
+        if refusal := self._links.refusals.get(name):
+            raise Refused("CONFLICT", refusal)
         if name not in self._known_regions():
             message = f"{peer.name} does not know the region {name}; declare it there too"
             raise Refused("NOT_FOUND", message)
@@ -254,6 +258,11 @@ class Regions:
     def peer(self) -> Peer | None:
         """This region's participant in the membership protocol. None unless this is the leader."""
         return self._turns.peer
+
+    def alarms(self) -> list[Alarm]:
+        """Return an alarm for each region whose release is too old."""
+        refusals = self._links.refusals.copy()  # this runs in another thread
+        return [Alarm(AlarmCode.REGION_OUTDATED, why, name) for name, why in refusals.items()]
 
     async def membership_status(self, *, forward: bool = True) -> Mapping[str, Any]:
         """Return the leader's view of the other regions: silence, last heartbeat and errors."""

@@ -36,8 +36,7 @@ REGION_LOCAL_FIELDS: Final = frozenset(
 INTERNAL_FIELDS: Final = ("id", "written", "ping", "authored_by")
 """The fields of a replicated job document that users neither read nor write."""
 _IS_REPEATABLE: Final = "+repeatable"
-"""Stands for `repeatable: true` in `written`. Release 0.1.4 would reject the field, which new jobs
-of the short form have, but it stores any entry of that list."""
+"""Stands for `repeatable: true` in `written`, which is how regions exchange that field."""
 DEFAULT_PLACING: Final = EffectivePlacement()
 """The sharing rule for everything other than jobs."""
 ALL_CLUSTERS: Final = "all_clusters"

@@ -37,5 +37,7 @@ def collector(node: NodeContext) -> RegionMetrics:
 def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     router = node.scheduler.regions
     yield from region_alarms(node.view, router.peer)
+    if router.peer:
+        yield from node.get(coordinator).alarms()
     if router.handoffs:
         yield from router.handoffs.alarms

@@ -32,7 +32,7 @@ from engine.timing.time_ranges import previous_period
 KIND: Final = "report"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "reports"
 _UNRESERVED: Final = ("costs", "endpoints")
-"""The built-in reports that 0.1.4 did not have. An extension's report of such a name wins."""
+"""The built-in reports whose names extensions may have taken before. Their report then wins."""
 
 
 class Definition(NamedTuple):

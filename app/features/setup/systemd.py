@@ -79,7 +79,7 @@ class SystemService:
     def _check_installed_unit(self) -> None:
         """Refuse to replace a unit that starts another node or worker."""
         text = _read(self._unit_file)
-        # The units of release 0.1.4 have the options in their command.
+        # Older units have the options in their command.
         data_dir = ["--data-dir", self.data_dir]
         endings = [data_dir, [*data_dir, "--config", self._included]]
         has_options = any(f" {_command_line(*ending)}\n" in text for ending in endings)

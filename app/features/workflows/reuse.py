@@ -94,7 +94,7 @@ class StepChanges:
             self.reasons |= {name: found[name] for name in added}
 
     def decisions_only(self, repeats_of: Callable[..., Repeats]) -> Repeats:
-        """Return what is repeated if changed steps are reused, as releases up to 0.1.3 do.
+        """Return what is repeated if changed steps are reused.
 
         Decisions on a changed input are still made again, and what follows them is repeated.
         """

@@ -201,7 +201,7 @@ def result_of_run(
     if ran.is_lost:
         outcome = AttemptOutcome.LOST
     report = ran.report
-    if not order.stores_log:  # a worker of release 0.1.4 finds a cause nevertheless
+    if not order.stores_log:  # a cause would quote the log
         report = structs.replace(report, cause_line="", cause_line_number=0)
     elif error and not (ran.timed_out or ran.is_lost) and (name := killing_signal(status)):
         cause = cause_of_signal(name, ran.memory_bytes)

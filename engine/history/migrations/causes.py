@@ -8,7 +8,7 @@ import duckdb
 
 from engine.history.storage.columns import arrow_table
 from engine.history.storage.schema import Column, Table
-from engine.model.runs.released_causes import cause_in_response
+from engine.model.runs.text_causes import cause_in_response
 
 FAILURES_MAX: Final = 50_000
 """The most distinct failures to examine, newest first. The cause of older ones is their error."""

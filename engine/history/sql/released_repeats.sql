@@ -1,4 +1,4 @@
--- The work of the repeats and steps that releases up to 0.1.3 stored, and whether each decided its outcome.
+-- The work of the repeats and steps whose rows have no work key, and whether each decided its outcome.
 -- A replay from before run contexts did the work of the run that it replays, unless it was a rerun of a workflow.
 -- Any other run without a context did the work of its later repeats.
 WITH RECURSIVE untyped AS MATERIALIZED (

@@ -209,7 +209,7 @@ def project(committed: Committed, rows: Rows) -> int:
                 count += _project_label(head, count, event, rows)
         elif type(event) in _RARE:
             count += _project_rare(head, count, event, committed.actor, rows)
-    # Nodes of an earlier release are still members, and all nodes must write equal rows.
+    # A replayed entry must give the rows that its peers wrote at the time.
     if not committed.records_work:
         rows["executions"][first_run:] = map(without_work_columns, rows["executions"][first_run:])
     if is_audited(committed):

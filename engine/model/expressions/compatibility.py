@@ -1,4 +1,4 @@
-"""Keeps expressions working that were written for the values of releases before 0.1.2."""
+"""Rewrites expressions that take an event's defaults for "", or an output's text for a number."""
 
 from __future__ import annotations
 

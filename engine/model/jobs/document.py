@@ -335,7 +335,7 @@ def _secrets(
         literal = secrets_in_webhook(stored.spec.webhook, stored.namespace).difference(
             stored.spec.secrets
         )
-        # A name with `!` was meant as a reference, but release 0.1.0 did not recognize it.
+        # A name with `!` was meant as a reference, but an older job may have it as text.
         named -= {name for name in literal if not is_level_4_name(name)}
     return tuple(sorted(named))
 

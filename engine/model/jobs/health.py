@@ -39,7 +39,7 @@ class Health(StrEnum):
 
 
 class LostWork(Value, frozen=True, kw_only=True):
-    """A lost run, or a range of lost fire times, as release 0.1.3 stored it."""
+    """A lost run, or a range of lost fire times, as log level 5 stores it."""
 
     outcome: Outcome
     first_us: Instant
@@ -66,7 +66,7 @@ class Loss(Value, frozen=True, kw_only=True):
 
 
 class ReleasedLoss(Loss, frozen=True, kw_only=True):
-    """The losses of a job as release 0.1.3 stored them; see `engine/state/released`."""
+    """The losses of a job as log level 5 stores them; see `engine/state/migrations`."""
 
     unrepaired: tuple[LostWork, ...] = ()
 

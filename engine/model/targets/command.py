@@ -42,7 +42,7 @@ class Command(Line):
     default."""
     user: Annotated[str, Field(pattern=r"^([A-Za-z_][A-Za-z0-9_.-]{0,63}\$?)?$")] = ""
     """The user to run the command as. Defaults to the user that runs the node or worker."""
-    # Release 0.1.4 refuses the next three options, so documents have them only if they are set.
+    # Documents have the next three options only if they are set.
     conditional: Annotated[bool, Field(exclude_if=not_)] = False
     """Whether a command with as_cron succeeds if it ends silently at a condition: flock -n finds
     its lock taken, a check such as mountpoint fails before &&, or a final grep finds nothing."""

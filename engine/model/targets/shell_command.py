@@ -70,7 +70,7 @@ def _check_command(run: str) -> str:
     return _reject_nul(run)
 
 
-# Release 0.1.4 refuses this option, so documents have it only if it is set.
+# Documents have this option only if it is set.
 CommandInImage: TypeAlias = Annotated[
     str,
     Field(

@@ -18,8 +18,8 @@ from engine.model.runs.context import Deviation, RunContext
 from engine.model.runs.execution import AttemptResult, Change, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome, outcome_of
 from engine.model.runs.reason import Obstacle, Reason
-from engine.model.runs.released_causes import released_cause_line
 from engine.model.runs.sealed import is_sealed
+from engine.model.runs.text_causes import single_cause_line
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.event_documents import (
     EventContext,
@@ -410,7 +410,7 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     def cause_for_state(self) -> str:
         """The text of the cause by rules that never change, so that entries replay alike."""
         if self.result and self.result.error:
-            return released_cause_line(self.result, self.job.spec.method)
+            return single_cause_line(self.result, self.job.spec.method)
         return shortened(self.reason)
 
     def to_document(self, reading: EventContext) -> Document:

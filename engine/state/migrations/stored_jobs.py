@@ -14,7 +14,7 @@ import msgspec
 from msgspec import structs
 
 from engine.model.jobs.job import COMMAND, Guarantee, Job, JobSpec
-from engine.model.resource import FROM_0_1_2
+from engine.model.resource import FROM_BEFORE_SCOPES
 from engine.model.runs.inputs import evaluates_expressions
 from engine.state.levels import Rules, rules_at
 from engine.state.migrations.behaviors import MARKED_BEHAVIORS, Behavior, EarlierRelease
@@ -43,7 +43,9 @@ def mark_stored_rules(state: State, earlier: Rules) -> None:
     if not earlier.is_0_1_3_or_later:
         for key, rule in state.resources.items():
             if rule.kind == "rule" and not (rule.body.get("jobs") or rule.body.get("tags")):
-                state.resources[key] = structs.replace(rule, own=rule.own | {FROM_0_1_2: True})
+                state.resources[key] = structs.replace(
+                    rule, own=rule.own | {FROM_BEFORE_SCOPES: True}
+                )
 
 
 def with_mark_after_edit(job: Job, before: Job) -> Job:

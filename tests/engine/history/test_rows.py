@@ -121,7 +121,7 @@ def test_exactly_the_commands_that_users_can_issue_are_audited() -> None:
         "NoteCrontabs",
     }
     # The excluded commands come from reads, tests, pings, events and workers, not from users.
-    asked_for.add("SaveQuery")  # only earlier releases issue it
+    asked_for |= {"SaveQuery", "DeleteQuery"}  # only earlier releases issue them
     assert asked_for == {name for name, kind in COMMANDS.items() if not kind.IS_AUTOMATIC}
 
 

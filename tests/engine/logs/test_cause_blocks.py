@@ -17,9 +17,9 @@ from engine.model.runs.cause_block import find_cause_in_text
 from engine.model.runs.error_lines import EXAMINED_CHARS_MAX
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.runs.finished_run import ERROR_MAX, parse_finished
-from engine.model.runs.released_causes import released_cause_line
 from engine.model.runs.report import AttemptReport
 from engine.model.runs.stack import Stack, StackException, StackFrame
+from engine.model.runs.text_causes import single_cause_line
 from tests.kit.logs import TemporaryLogs
 
 FOLDER = Path(__file__).parents[2] / "data" / "failures"
@@ -233,7 +233,7 @@ def test_the_kind_of_a_cause_does_not_depend_on_the_wording_of_the_error(method,
 
 def test_the_state_keeps_the_single_line_of_a_result_without_a_log():
     result = result_of(error="exit status 1", response=example("assert-empty"))
-    assert released_cause_line(result, "RUN") == "AssertionError"
+    assert single_cause_line(result, "RUN") == "AssertionError"
 
 
 async def test_a_success_gets_a_warning_for_a_new_error_line():

@@ -13,7 +13,7 @@ from engine.logs.writer import LogWriter
 from engine.model.runs.cause import Cause
 from engine.model.runs.error_lines import signature
 from engine.model.runs.log_text import mask, plain_line
-from engine.model.runs.released_causes import cause_in_response
+from engine.model.runs.text_causes import cause_in_response
 from tests.kit.logs import TemporaryLogs
 
 FOLDER = Path(__file__).parents[2] / "data" / "failures"

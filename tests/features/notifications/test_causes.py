@@ -2,12 +2,8 @@
 
 import pytest
 
-from app.features.notifications import run_alerts
-from app.features.notifications.alerts import AlertGroup, digest
 from app.features.notifications.collector import AlertCollector
 from engine.history.queries.recent_failures import PastFailure
-from engine.model.incident_identity import IncidentIdentity, Topic
-from engine.model.runs.log_text import mask
 from engine.model.runs.report import AttemptReport
 from tests.kit.features.notifier import (
     COMMAND,
@@ -79,29 +75,6 @@ def test_errors_about_files_share_an_incident_if_their_location_does(one, other,
     fail(story, "b", other)
     settle(story)
     assert len(open_titles(story)) == incidents
-
-
-@pytest.mark.parametrize(
-    ("released_line", "line"),
-    [
-        (MISSING("/srv/feed/a.csv"), MISSING("/srv/feed/a.csv")),
-        ("Starting", "Starting"),
-        ("IndexError: list index out of range", "IndexError: list index out of range · a[0]"),
-        ("ZeroDivisionError: division by zero", "Only 12 of 40 shops delivered data"),
-    ],
-)
-def test_an_incident_of_release_0_1_4_continues(released_line, line, monkeypatch):
-    story = NotifierScenario("a", **COMMAND)
-    problem = IncidentIdentity(topic=Topic.FAILED, fingerprint=digest(mask(released_line)))
-    with monkeypatch.context() as patch:
-        patch.setattr(run_alerts, "_failure_group", lambda _: AlertGroup(problem, "{jobs} failed"))
-        fail(story, "a", released_line)
-        assert settle(story) == OPENED
-    report = AttemptReport(cause_line=line)
-    story.run("a", 0, error="exit status 1", response=f"{released_line}\n", report=report)
-    assert settle(story) == []
-    fail(story, "a", "KeyError: 'day'")
-    assert settle(story) == OPENED
 
 
 def test_an_exit_status_is_no_common_cause():

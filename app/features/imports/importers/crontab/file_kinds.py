@@ -37,8 +37,8 @@ _RELEASED_ACCOUNTS: Final = ("root", "www-data", "nobody", "daemon", "apache", "
 _HEADING: Final = re.compile(
     r"#.*\bdow\s+user(?:-?name)?\b|#.*\buser-?name\s+command", re.IGNORECASE
 )
-"""Releases up to 0.1.2 read a file with one of those accounts, or this heading, as a system
-crontab. Such files are still accepted without an option, unless a line contradicts that.
+"""A file with one of those accounts, or this heading, is read as a system crontab without an
+option, unless a line contradicts that.
 """
 
 

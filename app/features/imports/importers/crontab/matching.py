@@ -29,7 +29,7 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Document, Job
 
 _ONCE_LEFT_OUT: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY", "CRON_TZ", "USER", "LOGNAME")
-"""Variables that releases up to 0.1.2 did not pass to commands."""
+"""Variables that a job without origin tags does not pass to its command."""
 
 
 def match_lines(

@@ -1,7 +1,8 @@
 """Records in a job where its crontab line came from, and reads that record again.
 
 The host, user and file are stored in the job's tags, and the line at the end of its description.
-Jobs from releases up to 0.1.2 have no such tags, so their origin is derived from what they run.
+Jobs of the first imports have no such tags. What they run gives only part of their origin, so they
+are matched more leniently, and get the tags at their next import.
 """
 
 from __future__ import annotations
@@ -121,7 +122,7 @@ class JobLine:
 
     @property
     def is_legacy(self) -> bool:
-        """Whether a release up to 0.1.2 imported the line."""
+        """Whether the line was imported before jobs had origin tags."""
         return ORIGIN not in self.job["tags"]
 
     @property

@@ -1,4 +1,4 @@
-"""Finds causes in what releases up to 0.1.4 stored, where only an error's wording says what failed.
+"""Finds causes in stored errors and responses, where only the wording says what failed.
 
 The patterns describe stored texts, so they do not follow later changes of a message.
 """
@@ -32,8 +32,8 @@ def cause_in_response(error: str, response: str, method: str) -> Cause:
     return Cause.of_line(_cause_text(error, response, method, find_cause_in_text))
 
 
-def released_cause_line(result: AttemptResult, method: str) -> str:
-    """Return the cause that a result reports, or else a single line, as release 0.1.4 did."""
+def single_cause_line(result: AttemptResult, method: str) -> str:
+    """Return the cause that a result reports, or else a single line. The log's rules use this."""
     report = result.report or NO_REPORT
     if report.cause_line:
         return shortened(report.cause_line)
