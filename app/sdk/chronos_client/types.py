@@ -3497,23 +3497,6 @@ class EditedJob(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-    ]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default
     value. `config export` writes this list where stating a default would change what the job
@@ -3550,7 +3533,7 @@ class EditedJob(TypedDict):
     health: NotRequired[
         Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
     ]
-    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
+    """The job's current state."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -5143,23 +5126,6 @@ class Job(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-    ]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default
     value. `config export` writes this list where stating a default would change what the job
@@ -5196,7 +5162,7 @@ class Job(TypedDict):
     health: NotRequired[
         Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
     ]
-    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
+    """The job's current state."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -5374,23 +5340,6 @@ class JobDocument(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-    ]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default
     value. `config export` writes this list where stating a default would change what the job
@@ -5469,23 +5418,6 @@ class JobDocumentPatch(TypedDict):
     code: NotRequired[CodeReferencePatch | None]
     fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-        | None
-    ]
     defaulted: NotRequired[list[str] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
@@ -5632,23 +5564,6 @@ class JobOptions(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-    ]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default
     value. `config export` writes this list where stating a default would change what the job
@@ -6353,23 +6268,6 @@ class ListedJob(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-    ]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default
     value. `config export` writes this list where stating a default would change what the job
@@ -6406,7 +6304,7 @@ class ListedJob(TypedDict):
     health: NotRequired[
         Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
     ]
-    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
+    """The job's current state."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -13427,23 +13325,6 @@ class Workflow(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-    ]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default
     value. `config export` writes this list where stating a default would change what the job
@@ -13480,7 +13361,7 @@ class Workflow(TypedDict):
     health: NotRequired[
         Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
     ]
-    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
+    """The job's current state."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -13640,23 +13521,6 @@ class WorkflowDocument(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-    ]
-    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     defaulted: NotRequired[list[str]]
     """Which of `retry_policy` and `timeout` count as omitted while they have their default
     value. `config export` writes this list where stating a default would change what the job
@@ -13753,23 +13617,6 @@ class WorkflowDocumentPatch(TypedDict):
     code: NotRequired[CodeReferencePatch | None]
     fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
-    compatibility: NotRequired[
-        list[
-            Literal[
-                "shebang_is_comment",
-                "response_is_step_output",
-                "unknown_state_is_success",
-                "events_without_defaults",
-                "approvers_by_client_name",
-                "expressions_are_text",
-                "status_decides_long_response",
-                "cronjob_decides_retries",
-                "catch_up_limits_worker_wait",
-                "old_manual_success_counts",
-            ]
-        ]
-        | None
-    ]
     defaulted: NotRequired[list[str] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
