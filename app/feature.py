@@ -93,19 +93,11 @@ class Command(NamedTuple):
             group, which may belong to another feature.
         ref: a Typer application, or a function for a single command.
         heading: where `chronosctl --help` lists the command, if it is a top-level one.
-        hidden: whether `--help` leaves the command out.
-        aliases: former names, which keep working but are hidden.
     """
 
     name: str
     ref: str
     heading: Heading = Heading.OPERATE
-    hidden: bool = False
-    aliases: tuple[str, ...] = ()
-
-    @property
-    def names(self) -> tuple[str, ...]:
-        return self.name, *self.aliases
 
 
 class Service(NamedTuple):
@@ -297,15 +289,13 @@ def _validate(feature: Feature, others: list[Feature]) -> None:
         check_tuple(field, getattr(feature, field), item_type)
     for routes in feature.routes:
         check_tuple("under", routes.under, str)
-    taken = {name for other in others for command in other.commands for name in command.names}
+    taken = {command.name for other in others for command in other.commands}
     taken |= {name.partition(" ")[0] for name in taken}
     for command in feature.commands:
         if not isinstance(command.heading, Heading):
             raise UnusableExtension("must declare each command with a Heading")
-        check_tuple("aliases", command.aliases, str)
-        for name in command.names:
-            if name in taken:
-                raise UnusableExtension(f"declares the command {name}, which already exists")
+        if command.name in taken:
+            raise UnusableExtension(f"declares the command {command.name}, which already exists")
 
 
 def _isolate_conditions(feature: Feature) -> Feature:

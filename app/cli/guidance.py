@@ -7,6 +7,8 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final
 
+from app.feature import features
+
 GUIDANCE: Final = json.loads(Path(__file__).with_suffix(".json").read_bytes())
 """The content of `guidance.json`, which has these sections:
 
@@ -31,7 +33,9 @@ def examples_of(name: str) -> str | None:
 def suggest_commands(prefix: str, word: str, siblings: list[str]) -> str:
     """Return a question that names the commands which a user may have meant, or ""."""
     guess = GUIDANCE["guesses"].get(prefix + word)
-    elsewhere = [name for name in GUIDANCE["examples"] if name.split()[-1] == word]
+    declared = [command.name for feature in features() for command in feature.commands]
+    known = dict.fromkeys([*GUIDANCE["examples"], *declared])
+    elsewhere = [name for name in known if name.split()[-1] == word]
     similar = [prefix + name for name in get_close_matches(word, siblings, cutoff=0.65)]
     names = [guess] if guess else [*similar[:2], *elsewhere[:2]]
     listed = " or ".join(f"'chronosctl {name}'" for name in names)

@@ -37,7 +37,6 @@ from app.cli.parameters import convert_simple_values, hide_types_of_flags
 from app.cli.periods import with_period
 from app.cli.session import (
     ApiKey,
-    Confirmed,
     DetailedExitCodes,
     Linearizable,
     Url,
@@ -119,7 +118,7 @@ class FeatureCommands(TyperGroup):
 
     def list_commands(self, ctx: Any) -> list[str]:
         declared = [command for feature in features() for command in feature.commands]
-        names = [name for command in declared for name in command.names]
+        names = [command.name for command in declared]
         below = (name.removeprefix(self.prefix) for name in names if name.startswith(self.prefix))
         words = sorted({name.partition(" ")[0] for name in below})
         if not self.prefix:
@@ -152,21 +151,16 @@ class FeatureCommands(TyperGroup):
         is_group = False
         for feature in features(first=word):
             for declared in feature.commands:
-                if name in declared.names:
-                    return self._adopt(self._load(feature, declared, name), word, declared.heading)
+                if name == declared.name:
+                    return self._adopt(self._load(feature, declared), word, declared.heading)
                 is_group |= declared.name.startswith(f"{name} ")
         # Commands stay available if the feature that declared their group is removed.
         return self._adopt(_empty_group(""), word, Heading.OPERATE) if is_group else None
 
-    def _load(self, feature: Feature, declared: Command, name: str) -> Any:
-        is_hidden = declared.hidden or name != declared.name
-        summaries = self._summaries if feature.is_builtin else None
-        if summaries and (is_hidden or name in summaries):
-            command = TyperCommand(name, help=summaries.get(name))
-        else:
-            command = _load_command(feature, declared)
-        command.hidden |= is_hidden
-        return command
+    def _load(self, feature: Feature, declared: Command) -> Any:
+        if feature.is_builtin and self._summaries and declared.name in self._summaries:
+            return TyperCommand(declared.name, help=self._summaries[declared.name])
+        return _load_command(feature, declared)
 
     def _adopt(self, command: Any, word: str, heading: Heading) -> Any:
         """Make a command a member of this group."""
@@ -225,13 +219,12 @@ def root(
     url: Url = None,
     api_key: ApiKey = None,
     linearizable: Linearizable = False,
-    confirmed: Confirmed = False,
     encoding: Encoding = "",
     detailed_exit_codes: DetailedExitCodes = False,
     version: VersionOption = False,
 ) -> None:
     """Manage a Chronos cluster from the command line."""
-    store_client_options(context, url, api_key, linearizable or confirmed)
+    store_client_options(context, url, api_key, linearizable)
     remember_encoding(encoding)
 
 

@@ -103,8 +103,6 @@ Standby = Annotated[
         ),
     ),
 ]
-Held = Annotated[bool, typer.Option("--held", hidden=True)]
-"""The former name of `--standby`."""
 
 
 @app.callback()
@@ -122,13 +120,12 @@ def serve(
     peer: Peer = None,
     log_level: LogLevel = None,
     standby: Standby = False,
-    held: Held = False,
 ) -> None:
     """Run one node until it receives SIGTERM or SIGINT."""
     with contextlib.suppress(InvalidDocument):  # `_load` reports it
         config, data_dir = node_paths(config, data_dir)
     flags = _flags(node_id, data_dir, http, raft, peer, log_level)
-    if standby or held:
+    if standby:
         cluster = flags.setdefault("cluster", {})
         cluster["standby"] = True
         cluster.setdefault("raft", {})["peers"] = []

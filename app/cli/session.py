@@ -57,8 +57,6 @@ Linearizable = Annotated[
         help="Use linearizable reads, which see all earlier acknowledged writes on any node.",
     ),
 ]
-Confirmed = Annotated[bool, typer.Option("--confirmed", hidden=True)]
-"""The former name of `--linearizable`."""
 DetailedExitCodes = Annotated[
     bool,
     typer.Option(

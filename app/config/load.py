@@ -13,7 +13,7 @@ import os
 from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import cache
 from pathlib import Path
-from typing import Any, Final, TypeVar, cast, get_args
+from typing import Any, Final, cast, get_args
 
 from pydantic import BaseModel, Field, ValidationError, create_model
 from pydantic.fields import FieldInfo
@@ -128,7 +128,6 @@ __all__ = [
     "SchedulerSettings",
     "Section",
     "ServerSettings",
-    "T",
     "TlsSettings",
     "WebAddress",
     "client_environment",
@@ -146,8 +145,11 @@ INCLUDE: Final = "include"
 """The key that names a second file, whose settings the first one overrides."""
 WORKER_SECTION: Final = "worker"
 """The key under which a file that a node and a worker share has the worker's settings."""
-T = TypeVar("T")
-"""Unused here, but kept because programs written for earlier releases may import it."""
+_REMOVED_SETTINGS: Final = {
+    "cluster.held": "write cluster.standby instead",
+    "traces.successes": "write traces.sample_ratio instead",
+}
+"""The hint for each unknown key whose replacement cannot be guessed from its spelling."""
 
 
 class _EnvironmentSource(EnvSettingsSource):
@@ -222,9 +224,8 @@ def load_config(
             file_secret_settings: PydanticBaseSettingsSource,
         ) -> tuple[PydanticBaseSettingsSource, ...]:
             sources = [init_settings(), _EnvironmentSource(settings_cls)(), *documents]
-            # Rename before merging, so that a source overrides the next under either name.
             return tuple(
-                InitSettingsSource(settings_cls, _with_current_names(model, source))
+                InitSettingsSource(settings_cls, source)
                 for source in (*sources, *_lowest_layers(sources, generated, opens_data))
             )
 
@@ -340,14 +341,6 @@ def _section_models(model: type[Config]) -> dict[str, type[Section]]:
     return {name: type(value) for name, value in defaults.items() if isinstance(value, Section)}
 
 
-def _with_current_names(model: type[Config], source: Mapping[str, Any]) -> dict[str, Any]:
-    sections = _section_models(model)
-    return {
-        name: sections.get(name, Section).with_current_names(section)
-        for name, section in source.items()
-    }
-
-
 def read_yaml(path: Path) -> dict[str, Any]:
     """Read a YAML file that contains one mapping. An empty file gives an empty mapping.
 
@@ -403,10 +396,7 @@ def _stray_environment(model: type[Config]) -> list[Problem]:
     An example is the misspelled `CHRONOS_CLUSTR__NODE_ID`.
     """
     sections = list(model.model_fields)
-    former = [
-        (name, key) for name, section in _section_models(model).items() for key in section.renamed
-    ]
-    problems = find_misspelled_variables(os.environ, PREFIX, [*setting_paths(model), *former])
+    problems = find_misspelled_variables(os.environ, PREFIX, list(setting_paths(model)))
     problems += find_unexpanded_variables(os.environ, PREFIX)
     for name in sorted(os.environ):
         if not name.startswith(PREFIX) or "__" not in name:
@@ -425,9 +415,8 @@ def _problem(model: type[Config], error: Any) -> Problem:
     value = repr(error.get("input"))
     shown = value if len(value) <= 60 else value[:57] + "..."
     if kind == "extra_forbidden":
-        return Problem(
-            field, "is not a known setting", _suggest(location[-1], _keys(model, location))
-        )
+        hint = _REMOVED_SETTINGS.get(field) or _suggest(location[-1], _keys(model, location))
+        return Problem(field, "is not a known setting", hint)
     if kind == "value_error":
         reason, _, hint = str(error["ctx"]["error"]).partition("; ")
         return Problem(field, reason, hint or "see docs/reference/configuration.md")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from types import NoneType, UnionType
-from typing import Any, ClassVar, Literal, Self, Union, get_args, get_origin
+from typing import Any, Literal, Self, Union, get_args, get_origin
 
 from pydantic import BaseModel, ConfigDict, ValidationInfo, field_validator, model_validator
 from pydantic.fields import FieldInfo
@@ -52,20 +52,6 @@ class Section(BaseModel):
     """A section of the configuration file. It is immutable and rejects unknown keys."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", validate_by_name=False)
-    renamed: ClassVar[Mapping[str, str]] = {}
-    """The current name of each setting that is also accepted under a former name."""
-
-    @classmethod
-    def with_current_names(cls, section: Any) -> Any:
-        """Rename a section's former keys, unless the current key has a different value."""
-        if not isinstance(section, Mapping):
-            return section
-        result = dict(section)
-        for former, current in cls.renamed.items():
-            value = result.pop(former, None)
-            if value is not None:
-                result[current if result.get(current) in (None, value) else former] = value
-        return result
 
     def with_environment(self, environ: Mapping[str, str]) -> Self:
         """Return the settings, completed from standard environment variables such as `OTEL_*`."""
@@ -79,15 +65,6 @@ class Section(BaseModel):
             for item in value if isinstance(value, tuple) else (value,):
                 if isinstance(item, Section):
                     yield from item.secret_files()
-
-    @model_validator(mode="before")
-    @classmethod
-    def _accept_former_names(cls, value: object) -> object:
-        value = cls.with_current_names(value)
-        for former, current in cls.renamed.items():
-            if isinstance(value, Mapping) and former in value:
-                raise ValueError(f"{current} and its former name {former} differ; remove {former}")
-        return value
 
     @model_validator(mode="before")
     @classmethod

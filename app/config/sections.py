@@ -6,13 +6,12 @@ import os
 import ssl
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, ClassVar, Final, Literal
+from typing import Annotated, Final, Literal
 
 from pydantic import (
     ByteSize,
     Field,
     ValidationInfo,
-    computed_field,
     field_validator,
     model_validator,
 )
@@ -133,8 +132,6 @@ class RaftSettings(ListenerSettings):
 class ClusterSettings(Section):
     """The node's identity, data directory and cluster membership."""
 
-    renamed: ClassVar[Mapping[str, str]] = {"held": "standby"}
-
     node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
     data_dir: Path = Field(default_factory=default_data_dir)
     memory_limit: ByteSize | None = Field(default=None, ge=256 << 20)
@@ -143,11 +140,6 @@ class ClusterSettings(Section):
     stopped_worker_alarm: bool = False
     backup_folders: Paths = ()
     raft: RaftSettings = RaftSettings()
-
-    @computed_field
-    def held(self) -> bool:
-        """The former name of the `standby` setting, for programs that read the settings."""
-        return self.standby
 
 
 class TlsSettings(Section):

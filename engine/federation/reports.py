@@ -29,7 +29,9 @@ GRACE_US: Final = 10 * SECOND_US
 UNHANDLED: Final = (
     "missed: no region reports that it ran; the job was changed, moved or taken over at that time"
 )
-UNASSIGNED: Final = "missed: no available region can run it; chronosctl region jobs shows why"
+UNASSIGNED: Final = (
+    "missed: no available region can run it; chronosctl cluster region jobs shows why"
+)
 
 
 def digest(*values: object) -> int:

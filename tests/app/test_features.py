@@ -96,7 +96,7 @@ def test_every_page_is_declared():
 def test_names_of_commands_services_and_pages_are_unique():
     names = Counter()
     for feature in FEATURES.values():
-        names.update(("command", name) for command in feature.commands for name in command.names)
+        names.update(("command", command.name) for command in feature.commands)
         names.update(("service", service.name) for service in feature.services)
         names.update(("page", page) for page in feature.pages)
     assert [name for name, count in names.items() if count > 1] == []

@@ -64,7 +64,6 @@ COMMAND_ARGUMENTS = {
     "workflow mark-done": "$workflow exe_none sign --note done",
     "workflow reject": "$workflow exe_none sign",
     "workflow resume": "$workflow exe_none",
-    "workflow restart": "$workflow exe_none",
     "workflow run": "$new_workflow",
     "workflow skip": "$workflow exe_none sign --note no",
     "workflow status": "$workflow exe_none",
@@ -178,8 +177,7 @@ def job_commands(command, path=()):
     if hasattr(command, "list_commands"):
         context = typer.Context(command)
         for word in command.list_commands(context):
-            if not (child := command.get_command(context, word)).hidden:
-                yield from job_commands(child, (*path, word))
+            yield from job_commands(command.get_command(context, word), (*path, word))
         return
     name = " ".join(path)
     parameter = next(filter(is_job_parameter, command.params), None)

@@ -85,7 +85,7 @@ def test_writes_refused_across_teams_succeed_within_a_team(world: World) -> None
     before = beta.server.count("/job")
     sweep.chat("run known")
     sweep.call_tools([("run_job", {"job": "beta/known"})])
-    sweep.chronosctl("job", "trigger", "beta/known")
+    sweep.chronosctl("job", "run", "beta/known")
     wait_for(lambda: beta.server.count("/job") >= before + 3)
 
 
@@ -199,7 +199,9 @@ def test_resources_are_suspended_when_their_owner_leaves_the_other_team(world: W
         resources.wait_for_reasons(is_suspended=True)
         resources.assert_stopped()
 
-        Sweep(world, root).chronosctl("owner", "transfer", "--from", "ann", "--to", bob.name)
+        Sweep(world, root).chronosctl(
+            "access", "owner", "transfer", "--from", "ann", "--to", bob.name
+        )
         resources.wait_for_reasons(is_suspended=False)
         resources.assert_working()
         server.wait_for("/events", missed)

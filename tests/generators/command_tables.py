@@ -45,7 +45,7 @@ def write_summaries() -> None:
 
 def visible_parameters(path: str, command: Any) -> Iterator[tuple[str, Any]]:
     """Yield each option and argument of a command and its subcommands, with its command's path."""
-    yield from ((path, parameter) for parameter in command.params if not parameter.hidden)
+    yield from ((path, parameter) for parameter in command.params)
     for name, subcommand in _subcommands(command).items():
         yield from visible_parameters(f"{path} {name}", subcommand)
 
@@ -71,8 +71,7 @@ def _subcommands(command: Any) -> dict[str, Any]:
     if not hasattr(command, "list_commands"):
         return {}
     context = typer.Context(command)
-    commands = {name: command.get_command(context, name) for name in command.list_commands(context)}
-    return {name: subcommand for name, subcommand in commands.items() if not subcommand.hidden}
+    return {name: command.get_command(context, name) for name in command.list_commands(context)}
 
 
 def _rows(path: str, command: Any) -> Iterator[tuple[str, str]]:
@@ -93,14 +92,14 @@ def _usage(command: Any) -> Iterator[str]:
     """Yield a command's arguments, its required options, and the options that have no row."""
     for parameter in command.params:
         is_argument = parameter.param_type_name == "argument"
-        if parameter.hidden or (_has_row(parameter) and not (is_argument or parameter.required)):
+        if _has_row(parameter) and not (is_argument or parameter.required):
             continue
         text = _syntax(parameter, [min(parameter.opts, key=len)])
         yield text if parameter.required else f"[{text}]"
 
 
 def _has_row(parameter: Any) -> bool:
-    return not parameter.hidden and parameter.help != OUTPUT_HELP
+    return parameter.help != OUTPUT_HELP
 
 
 def _parameter_rows(command: Any) -> Iterator[tuple[str, str]]:

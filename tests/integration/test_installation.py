@@ -144,9 +144,9 @@ def test_templates_queries_and_the_demo_are_packaged(used: Installation) -> None
 def test_reports_export_as_pdf_and_as_html_with_charts(used: Installation) -> None:
     used.chronosctl("demo", "load", "--history", "--days", "1")  # a chart needs finished runs
     used.chronosctl("query", "run", "runs-per-day")  # waits until the import is exported
-    used.chronosctl("export", "weekly", "--format", "pdf", "--output", "weekly.pdf")
+    used.chronosctl("report", "generate", "weekly", "--format", "pdf", "--output", "weekly.pdf")
     assert (used.folder / "weekly.pdf").read_bytes().startswith(b"%PDF-")
-    used.chronosctl("export", "capacity", "--output", "capacity.html")
+    used.chronosctl("report", "generate", "capacity", "--output", "capacity.html")
     assert 'id="plotly"' in (used.folder / "capacity.html").read_text(encoding="utf-8")
 
 

@@ -73,7 +73,7 @@ def restored_node(folder, archive):
         " dispatcher: {commands: {modes: [host]}}}"
     )
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
-    flags = ("--held", "--config", str(config))
+    flags = ("--standby", "--config", str(config))
     node = Node("n1", data_dir, http, raft, program=("tests.kit.future_node",), flags=flags)
     try:
         wait_for(node.start().healthy, what="the node is healthy")

@@ -21,9 +21,9 @@ FEATURE = Feature(
     commands=(
         Command("login", "login_cli:login", Heading.START),
         Command("logout", "login_cli:logout", Heading.START),
-        Command("access", "cli:app", Heading.GOVERN, aliases=("auth",)),
-        Command("access key", "keys_cli:app", aliases=("key",)),
-        Command("access owner", "owners_cli:app", aliases=("owner",)),
+        Command("access", "cli:app", Heading.GOVERN),
+        Command("access key", "keys_cli:app"),
+        Command("access owner", "owners_cli:app"),
     ),
     pages=("people",),
     services=(

@@ -12,11 +12,11 @@ FEATURE = Feature(
         Routes("plan_api:router", under=("/api/v1/night",)),
     ),
     commands=(
-        Command("insight recommend job", "cli:advice", aliases=("advice",)),
+        Command("insight recommend job", "cli:advice"),
         Command("insight recommend list", "cli:list_all"),
         Command("insight recommend try", "cli:trial"),
         Command("insight recommend plan", "plan_cli:plan"),
-        Command("insight recommend balance", "cli:balance", aliases=("balance",)),
+        Command("insight recommend balance", "cli:balance"),
     ),
     pages=("schedules",),
 )

@@ -9,7 +9,7 @@ FEATURE = Feature(
         Routes("internal_api:router", under=("/internal/anomalies",)),
     ),
     public_paths=("/internal/anomalies",),
-    commands=(Command("insight anomaly", "cli:app", aliases=("finding",)),),
+    commands=(Command("insight anomaly", "cli:app"),),
     pages=("anomalies",),
     services=(
         Service(

@@ -13,8 +13,8 @@ FEATURE = Feature(
     ),
     commands=(
         Command("ask", "cli:ask", Heading.BUILD),
-        Command("insight recommend schedule", "cli:suggest", aliases=("suggest",)),
+        Command("insight recommend schedule", "cli:suggest"),
         Command("job add", "add_cli:add"),
-        Command("job troubleshoot", "cli:troubleshoot", aliases=("troubleshoot",)),
+        Command("job troubleshoot", "cli:troubleshoot"),
     ),
 )

@@ -9,8 +9,8 @@ FEATURE = Feature(
         Routes("erasure_api:router", under=("/api/v1/audit/erase", "/api/v1/audit/redact")),
     ),
     commands=(
-        Command("access audit", "cli:app", aliases=("audit",)),
-        Command("access hold", "holds_cli:app", aliases=("hold",)),
+        Command("access audit", "cli:app"),
+        Command("access hold", "holds_cli:app"),
     ),
     pages=("audit",),
     services=(Service("audit", "wiring:audit_verifier", on="every node"),),

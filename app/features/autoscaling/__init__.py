@@ -12,8 +12,8 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=("/internal/scalers",),
     commands=(
-        Command("cluster autoscaler", "cli:scalers", aliases=("scaler",)),
-        Command("insight capacity", "cli:app", aliases=("capacity",)),
+        Command("cluster autoscaler", "cli:scalers"),
+        Command("insight capacity", "cli:app"),
     ),
     pages=("capacity",),
     services=(Service("autoscalers", "wiring:applier", when=any_resource("scaler")),),

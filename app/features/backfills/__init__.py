@@ -10,7 +10,7 @@ FEATURE = Feature(
         ),
     ),
     commands=(
-        Command("job missed", "cli:missed", aliases=("missed",)),
-        Command("job backfill", "cli:app", aliases=("backfill",)),
+        Command("job missed", "cli:missed"),
+        Command("job backfill", "cli:app"),
     ),
 )

@@ -10,7 +10,7 @@ FEATURE = Feature(
         Routes("location_check:router", under=("/internal/backup-location",)),
     ),
     public_paths=("/internal/backup-location",),  # peers present their own token
-    commands=(Command("cluster backup", "cli:app", aliases=("backup",)),),
+    commands=(Command("cluster backup", "cli:app"),),
     server_commands=("server_cli:backup", "server_cli:restore"),
     pages=("backups",),
     services=(Service("backups", "wiring:backup_writer", when=any_resource("backup")),),

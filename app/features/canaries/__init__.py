@@ -5,6 +5,6 @@ from app.feature import Command, Feature, Routes, Service
 FEATURE = Feature(
     requires=("jobs", "notifications"),
     routes=(Routes("api:router", under=("/api/v1/jobs/*/canary",)),),
-    commands=(Command("job canary", "cli:app", aliases=("canary",)),),
+    commands=(Command("job canary", "cli:app"),),
     services=(Service("canaries", "wiring:controller"),),
 )

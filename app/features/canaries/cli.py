@@ -26,9 +26,6 @@ app = typer.Typer(
 Ref = Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")]
 _EXAMPLE: Final = "timeout: 2m"
 Reason = Annotated[str, typer.Option(help="Reason for the change, visible to other users.")]
-MAX_SLOWDOWN: Final = 1.2
-MayTake = Annotated[float, typer.Option("--may-take", hidden=True)]
-"""The former name of `--max-slowdown`."""
 
 
 @app.command()
@@ -69,16 +66,14 @@ def start(
         bool, typer.Option(help="Roll back automatically once the new version is clearly worse.")
     ] = True,
     max_slowdown: Annotated[
-        float | None,
+        float,
         typer.Option(
             help=(
                 "The new version counts as worse if it takes this many times as long. 0 disables "
                 "this check."
             ),
-            show_default=str(MAX_SLOWDOWN),
         ),
-    ] = None,
-    may_take: MayTake = MAX_SLOWDOWN,
+    ] = 1.2,
     comment: Annotated[str, typer.Option(help="Comment to store with the new job version.")] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -98,7 +93,7 @@ def start(
         "steps": percents,
         "after_runs": after_runs,
         "roll_back": roll_back,
-        "may_take": may_take if max_slowdown is None else max_slowdown,
+        "may_take": max_slowdown,
         "comment": comment,
     }
     if after:

@@ -9,7 +9,7 @@ FEATURE = Feature(
     ),
     # Peer nodes present their own token.
     public_paths=("/internal/faults",),
-    commands=(Command("cluster experiment", "cli:app", aliases=("experiment",)),),
+    commands=(Command("cluster experiment", "cli:app"),),
     pages=("experiments",),
     services=(Service("experiments", "wiring:experiment_runner"),),
     alarms="wiring:alarms",

@@ -6,6 +6,6 @@ FEATURE = Feature(
     requires=("backups", "files", "logs"),
     setup="hooks:setup",
     routes=(Routes("api:router", under=("/api/v1/depots/-", "/api/v1/depots/*/-")),),
-    commands=(Command("cluster cold-storage", "cli:app", aliases=("cold-storage", "depot")),),
+    commands=(Command("cluster cold-storage", "cli:app"),),
     services=(Service("cold-storage", "wiring:mover", on="every node"),),
 )

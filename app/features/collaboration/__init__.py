@@ -12,6 +12,6 @@ FEATURE = Feature(
     ),
     # Peer nodes present their own token.
     public_paths=(re.compile(r"/internal/rooms/.*", re.DOTALL),),
-    commands=(Command("job comment", "cli:app", aliases=("comment",)),),
+    commands=(Command("job comment", "cli:app"),),
     lifespan="erasure:lifespan",
 )

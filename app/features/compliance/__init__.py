@@ -5,5 +5,5 @@ from app.feature import Command, Feature, Routes
 FEATURE = Feature(
     requires=("assistant", "audit", "backups", "notifications", "reports", "tracing"),
     routes=(Routes("api:router", under=("/api/v1/compliance",)),),
-    commands=(Command("access compliance", "cli:compliance", aliases=("compliance",)),),
+    commands=(Command("access compliance", "cli:compliance"),),
 )

@@ -14,9 +14,6 @@ FEATURE = Feature(
             ),
         ),
     ),
-    commands=(
-        Command("run", "cli:app", Heading.OPERATE),
-        Command("execution", "cli:execution_app", hidden=True),
-    ),
+    commands=(Command("run", "cli:app", Heading.OPERATE),),
     pages=("again", "execution", "executions"),
 )

@@ -40,10 +40,6 @@ if TYPE_CHECKING:
 app = typer.Typer(
     help="List runs and outstanding work, read logs, and cancel runs.", no_args_is_help=True
 )
-execution_app = typer.Typer(
-    help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True
-)
-"""The former `execution` group. It cannot be an alias, because `run replay` has another meaning."""
 
 COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
@@ -57,7 +53,6 @@ _SHOWN_SEPARATELY: Final = frozenset(
 
 
 @app.command("list")
-@execution_app.command("list")
 @list_command(limit=20, name="id")
 def list_executions(
     listing: Listing,
@@ -101,7 +96,6 @@ def _list_row(run: Mapping[str, Any]) -> dict[str, Any]:
 
 
 @app.command()
-@execution_app.command()
 def get(context: typer.Context, identity: RunArgument, output: OutputOption = Output.TABLE) -> None:
     """Show a run with its attempts and their recorded steps."""
     with connected(context) as client:
@@ -175,7 +169,6 @@ def wait(
 
 
 @app.command()
-@execution_app.command()
 def cancel(
     context: typer.Context,
     identities: Annotated[list[str], typer.Argument(metavar="RUN...", help="IDs of the runs.")],
@@ -197,9 +190,8 @@ def mark_done(
     write(f"{identity} is marked as done by {record['id']}")
 
 
-@app.command("rerun")
-@execution_app.command()
-def replay(
+@app.command()
+def rerun(
     context: typer.Context,
     identity: RunArgument,
     url: Url = None,

@@ -11,8 +11,8 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=("/internal/fleet",),
     commands=(
-        Command("cluster fleet", "cli:app", aliases=("fleet",)),
-        Command("cluster baseline", "baselines_cli:app", aliases=("baseline",)),
+        Command("cluster fleet", "cli:app"),
+        Command("cluster baseline", "baselines_cli:app"),
     ),
     pages=("fleet",),
     services=(Service("fleet", "wiring:fleet_monitor", when=any_resource("cluster", "baseline")),),

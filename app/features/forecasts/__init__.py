@@ -13,11 +13,11 @@ FEATURE = Feature(
         Routes("models_api:router", under=("/api/v1/models",)),
     ),
     commands=(
-        Command("insight forecast", "cli:forecast", aliases=("forecast",)),
+        Command("insight forecast", "cli:forecast"),
         Command("insight accuracy", "accuracy_cli:accuracy"),
-        Command("insight risk", "cli:risk", aliases=("risk",)),
-        Command("insight batch", "cli:batch", aliases=("batch",)),
-        Command("insight model", "cli:models", aliases=("model",)),
+        Command("insight risk", "cli:risk"),
+        Command("insight batch", "cli:batch"),
+        Command("insight model", "cli:models"),
     ),
     pages=("forecasts",),
     services=(

@@ -13,7 +13,7 @@ FEATURE = Feature(
     # Push webhooks are signed.
     public_paths=(re.compile(r"/hooks/-/repositories/[^/]+"),),
     commands=(
-        Command("config repository", "cli:app", aliases=("repository",)),
+        Command("config repository", "cli:app"),
         Command("job lock", "lock_cli:lock"),
     ),
     pages=("repositories",),

@@ -16,7 +16,7 @@ FEATURE = Feature(
     # A ping URL contains its own secret. `{key}` stands for it in the OpenAPI document.
     public_paths=("/api/v3/status", re.compile(r"/(?:ping/)?(?:[0-9A-Fa-f-]{36}|\{key\})(?:/.*)?")),
     commands=(
-        Command("job heartbeat", "cli:watch", aliases=("heartbeat", "watch")),
-        Command("job exec", "cli:execute", aliases=("exec",)),
+        Command("job heartbeat", "cli:watch"),
+        Command("job exec", "cli:execute"),
     ),
 )

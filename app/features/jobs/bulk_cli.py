@@ -132,7 +132,7 @@ def list_batches(listing: Listing) -> None:
 @app.command()
 def undo(
     context: typer.Context,
-    batch: Annotated[str, typer.Argument(help="ID of the batch, as shown by `bulk list`.")],
+    batch: Annotated[str, typer.Argument(help="ID of the batch, as shown by `job bulk list`.")],
     dry_run: DryRun = False,
     output: OutputOption = Output.TABLE,
 ) -> None:

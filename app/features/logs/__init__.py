@@ -34,7 +34,6 @@ FEATURE = Feature(
     commands=(
         Command("logs", "cli:logs", Heading.OPERATE),
         Command("run logs", "cli:logs"),
-        Command("execution output", "cli:logs", hidden=True),
     ),
     alarms="alarms:alarms",
     services=(

@@ -41,10 +41,10 @@ FEATURE = Feature(
     ),
     commands=(
         Command("alert", "cli:alerts", Heading.OPERATE),
-        Command("alert channel", "cli:channels", aliases=("channel",)),
-        Command("alert rule", "cli:rules", aliases=("rule",)),
-        Command("alert on-call", "cli:rotas", aliases=("rota",)),
-        Command("alert incident", "cli:app", aliases=("incident",)),
+        Command("alert channel", "cli:channels"),
+        Command("alert rule", "cli:rules"),
+        Command("alert on-call", "cli:rotas"),
+        Command("alert incident", "cli:app"),
     ),
     pages=("notifications", "channels"),
     services=(

@@ -13,9 +13,8 @@ FEATURE = Feature(
         Routes("events_api:router", under=("/api/v1/events",)),
     ),
     commands=(
-        Command("events", "events_cli:events", hidden=True),
-        Command("run timeline", "cli:timeline", aliases=("timeline",)),
-        Command("run heatmap", "cli:calendar", aliases=("heatmap", "calendar")),
+        Command("run timeline", "cli:timeline"),
+        Command("run heatmap", "cli:calendar"),
     ),
     pages=("overview", "timeline"),
 )

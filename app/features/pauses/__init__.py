@@ -5,9 +5,9 @@ from app.feature import Command, Feature, Routes
 FEATURE = Feature(
     routes=(Routes("api:router", under=("/api/v1/pauses",)),),
     commands=(
-        Command("job why", "cli:why", aliases=("why",)),
-        Command("job pause", "cli:pause", aliases=("pause",)),
-        Command("job resume", "cli:resume", aliases=("resume",)),
-        Command("job pauses", "cli:pauses", aliases=("pauses",)),
+        Command("job why", "cli:why"),
+        Command("job pause", "cli:pause"),
+        Command("job resume", "cli:resume"),
+        Command("job pauses", "cli:pauses"),
     ),
 )

@@ -9,7 +9,7 @@ FEATURE = Feature(
     ),
     # Peer nodes present their own token.
     public_paths=("/internal/plugins", "/internal/plugins/modules"),
-    commands=(Command("config plugin", "cli:app", aliases=("plugin",)),),
+    commands=(Command("config plugin", "cli:app"),),
     services=(Service("plugin-modules", "wiring:module_distributor", on="every node"),),
     metrics=("wiring:collector",),
     setup="wiring:setup",

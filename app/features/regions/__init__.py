@@ -13,8 +13,8 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=("/internal/regions",),
     commands=(
-        Command("cluster region", "cli:app", aliases=("region",)),
-        Command("cluster placement", "cli:placements", aliases=("placement",)),
+        Command("cluster region", "cli:app"),
+        Command("cluster placement", "cli:placements"),
     ),
     pages=("regions",),
     services=(

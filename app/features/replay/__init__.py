@@ -17,8 +17,8 @@ FEATURE = Feature(
         ),
     ),
     commands=(
-        Command("run replay", "cli:app", aliases=("replay",)),
-        Command("run debug", "debug_cli:debug", aliases=("debug",)),
+        Command("run replay", "cli:app"),
+        Command("run debug", "debug_cli:debug"),
     ),
     pages=("replay",),
 )

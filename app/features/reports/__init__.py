@@ -10,7 +10,7 @@ FEATURE = Feature(
     ),
     commands=(
         Command("report", "cli:app", Heading.UNDERSTAND),
-        Command("report generate", "cli:export", aliases=("export",)),
+        Command("report generate", "cli:export"),
     ),
     pages=("reports",),
     setup="wiring:setup",

@@ -1,7 +1,4 @@
-"""The `chronosctl config export` command, which prints a whole setup as documents for `apply`.
-
-The name `chronosctl export` is taken: it is the former name of `report generate`.
-"""
+"""The `chronosctl config export` command, which prints a whole setup as documents for `apply`."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ FEATURE = Feature(
     routes=(Routes("api:router", under=("/api/v1/search", "/api/v1/manual")),),
     commands=(
         Command("search", "cli:search", Heading.START),
-        Command("docs", "cli:manual", Heading.START, aliases=("manual",)),
+        Command("docs", "cli:manual", Heading.START),
     ),
     pages=("manual",),
     services=(

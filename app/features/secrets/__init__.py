@@ -8,8 +8,8 @@ FEATURE = Feature(
         Routes("vaults_api:router", under=("/api/v1/vaults/-",)),
     ),
     commands=(
-        Command("config secret", "cli:app", aliases=("secret",)),
-        Command("config vault", "vaults_cli:app", aliases=("vault",)),
+        Command("config secret", "cli:app"),
+        Command("config vault", "vaults_cli:app"),
     ),
     pages=("secrets",),
 )

@@ -9,8 +9,8 @@ FEATURE = Feature(
         Routes("protocols_api:router", under=("/api/v1/protocols",)),
     ),
     commands=(
-        Command("config target", "cli:app", aliases=("target",)),
-        Command("config connection", "connections_cli:app", aliases=("connection",)),
+        Command("config target", "cli:app"),
+        Command("config connection", "connections_cli:app"),
     ),
     setup="identity_warnings:setup",
     pages=("targets", "connections"),

@@ -23,7 +23,8 @@ COLUMNS: Final = (
     *("running", "waiting", "jobs_total", "reason"),
 )
 Name = Annotated[
-    str, typer.Argument(metavar="TARGET", help="Name of the target, as listed by `target list`.")
+    str,
+    typer.Argument(metavar="TARGET", help="Name of the target, as listed by `config target list`."),
 ]
 Length = Annotated[
     str,

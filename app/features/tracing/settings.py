@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Final, Literal
+from typing import Annotated, Any, Final, Literal
 from urllib.parse import unquote
 
-from pydantic import BeforeValidator, Field, ValidationError, computed_field, model_validator
+from pydantic import BeforeValidator, Field, ValidationError, model_validator
 from pydantic_settings import NoDecode
 
 from app.config.section import Section
@@ -47,8 +47,6 @@ class TracesSettings(Section):
     can be viewed, and contains `{trace_id}`.
     """
 
-    renamed: ClassVar[Mapping[str, str]] = {"successes": "sample_ratio"}
-
     to: Literal[
         "auto", "none", "otlp", "jaeger", "zipkin", "xray", "google", "datadog", "honeycomb"
     ] = "auto"
@@ -81,11 +79,6 @@ class TracesSettings(Section):
             hint = "for example, endpoint: https://xray.eu-west-1.amazonaws.com, with your region"
             raise ValueError(f"exporting traces to xray needs an endpoint; {hint}")
         return self
-
-    @computed_field
-    def successes(self) -> float:
-        """The former name of `sample_ratio`, for programs that read the effective settings."""
-        return self.sample_ratio
 
     def with_environment(self, environ: Mapping[str, str]) -> TracesSettings:
         return with_otel_environment(self, environ)

@@ -16,7 +16,7 @@ FEATURE = Feature(
     # Webhooks are signed, and peer nodes present their own token.
     public_paths=(re.compile(r"/hooks/[^/]+/[^/]+"), "/internal/sources"),
     commands=(
-        Command("event trigger", "cli:triggers", aliases=("trigger",)),
+        Command("event trigger", "cli:triggers"),
         Command("event", "cli:app", Heading.OPERATE),
     ),
     pages=("triggers",),

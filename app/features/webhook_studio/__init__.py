@@ -13,6 +13,6 @@ FEATURE = Feature(
     ),
     # A request bin's URL contains its own secret, and peer nodes present their own token.
     public_paths=(re.compile(r"/in/.+"), "/internal/captures"),
-    commands=(Command("event studio", "cli:app", aliases=("studio",)),),
+    commands=(Command("event studio", "cli:app"),),
     lifespan="wiring:lifespan",
 )

@@ -300,9 +300,8 @@ def _response_lines(response: types.TestResponse) -> list[str]:
     return [line, *map(_printable, filter(None, (response["error"], response["body"])))]
 
 
-@app.command("convert")
-@app.command("turn", hidden=True)
-def turn(
+@app.command()
+def convert(
     context: typer.Context,
     name: Bin,
     form: Annotated[

@@ -23,7 +23,7 @@ FEATURE = Feature(
         re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)"),
         "/internal/worker-connected",
     ),
-    commands=(Command("cluster worker", "cli:app", aliases=("worker",)),),
+    commands=(Command("cluster worker", "cli:app"),),
     setup="wiring:setup",
     server_commands=("agent_cli:worker",),
 )

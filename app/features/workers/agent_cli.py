@@ -69,8 +69,6 @@ Concurrency = Annotated[
         help="Maximum number of commands at once. The default does not limit as_cron jobs.",
     ),
 ]
-Places = Annotated[int, typer.Option("--places", min=1, hidden=True)]
-"""The former name of `--concurrency`."""
 DataDir = Annotated[
     Path | None,
     typer.Option(
@@ -93,14 +91,12 @@ ConfigFile = Annotated[
 
 
 def worker(
-    context: typer.Context,
     labels: Labels = None,
     node: Nodes = None,
     name: Name = None,
     commands: Commands = None,
     users: Users = None,
     concurrency: Concurrency = None,
-    places: Places = CONCURRENCY,
     data_dir: DataDir = None,
     grace: Grace = "30s",
     config: ConfigFile = None,
@@ -146,8 +142,8 @@ def worker(
         discovers_nodes=discover_nodes or (bool(joined) and not node),
         api_key=joined.get("api_key") or key,
         spare_key=key,
-        slots=concurrency or places,
-        limits_all=bool(concurrency) or _is_given(context, "places"),
+        slots=concurrency or CONCURRENCY,
+        limits_all=bool(concurrency),
         grace_s=grace_us / 1e6,
         data_dir=data_dir,
         config=allowed,
@@ -158,11 +154,6 @@ def worker(
         typer.echo(f"chronos: {error}", err=True)
         code = REFUSED
     raise typer.Exit(code)
-
-
-def _is_given(context: typer.Context, option: str) -> bool:
-    source = context.get_parameter_source(option)
-    return source is not None and source.name != "DEFAULT"
 
 
 def _require_command_mode(config: Config) -> None:

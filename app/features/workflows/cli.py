@@ -195,7 +195,6 @@ def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Ou
     _show(data, output)
 
 
-@app.command("restart", hidden=True, help="Resume a workflow run, and reuse its changed steps too.")
 @app.command()
 def resume(
     context: typer.Context,
@@ -227,13 +226,13 @@ def resume(
     seconds = wait_seconds(wait)
     with connected(context) as client:
         values = inputs_of(inputs, lambda: client.workflows.read(ref))
-        request: types.Restart = {"from": steps or [], "inputs": values}
-        if force:  # older nodes reject the field
-            request["force"] = True
-        if context.info_name == "resume":
-            request["repeat_changed"] = True
-        if reuse:
-            request["reuse"] = reuse
+        request: types.Restart = {
+            "from": steps or [],
+            "inputs": values,
+            "force": force,
+            "repeat_changed": True,
+            "reuse": reuse or [],
+        }
         if dry_run:
             _show_preview(client.workflows.preview_resume(ref, run, request), output)
         else:

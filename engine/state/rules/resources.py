@@ -197,13 +197,15 @@ def reject_missing_references(state: State, spec: JobSpec) -> Rejected | None:
             if refusal := _reject_unusable_vault(state, reference.vault, spec.namespace):
                 return refusal
         elif not is_local(name) and f"{SECRET}/{name}" not in state.resources:
-            return _conflict(f"there is no secret {name}", f"chronosctl secret set {name}")
+            return _conflict(f"there is no secret {name}", f"chronosctl config secret set {name}")
     if spec.connection and f"{CONNECTION}/{spec.connection}" not in state.resources:
         message = f"there is no connection {spec.connection}"
-        return _conflict(message, f"chronosctl connection set {spec.connection} --url URL")
+        return _conflict(message, f"chronosctl config connection set {spec.connection} --url URL")
     for name in JOB_REFERENCES[SEMAPHORE](spec):
         if f"{SEMAPHORE}/{name}" not in state.resources:
-            return _conflict(f"there is no semaphore {name}", f"chronosctl semaphore set {name}")
+            return _conflict(
+                f"there is no semaphore {name}", f"chronosctl config semaphore set {name}"
+            )
     return None
 
 
@@ -211,12 +213,11 @@ def _reject_unusable_vault(state: State, name: str, namespace: str) -> Rejected 
     """Return a rejection if a vault does not exist or is not available to a namespace."""
     vault = state.resources.get(key_of(VAULT, "", name))
     if vault is None:
-        return _conflict(f"there is no vault {name}", f"chronosctl vault set {name}")
+        return _conflict(f"there is no vault {name}", f"chronosctl config vault set {name}")
     if namespace in (vault.body.get("namespaces") or (namespace,)):
         return None
-    hint = (
-        f"ask the vault's administrator to run: chronosctl vault set {name} --namespace {namespace}"
-    )
+    command = f"chronosctl config vault set {name} --namespace {namespace}"
+    hint = f"ask the vault's administrator to run: {command}"
     return _conflict(f"the vault {name} is not for jobs of the namespace {namespace}", hint)
 
 

@@ -143,9 +143,9 @@ USAGE: list[tuple[list[str], int, str]] = [
     (["job", "explain", "61 * * * *"], 1, "minute"),
     (["job", "explain", "@daily", "--timezone", "Mars"], 1, "timezone"),
     (["job", "rollback", "default/none", "two"], 2, "version"),
-    (["job", "trigger", "default/none", "--wait", "soon"], 1, "wait"),
-    (["execution", "get", "none"], 1, "none"),
-    (["execution", "list", "--status", "done"], 1, "status"),
+    (["job", "run", "default/none", "--wait", "soon"], 1, "wait"),
+    (["run", "get", "none"], 1, "none"),
+    (["run", "list", "--status", "done"], 1, "status"),
     (["cluster", "transfer", "--to", "nobody"], 1, "nobody"),
     (["import", "crontab", "/nowhere/crontab", "--url-template", "http://h/{command}"], 2, "/now"),
     (["import", "crontab", "-", "--url-template", "http://h/{comand}"], 2, "{comand}"),
@@ -166,7 +166,7 @@ def test_usage_error_is_reported_with_the_right_exit_code(
 def test_empty_calendar_file_is_rejected(run: Run, tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("name: a\n")
     (tmp_path / "a.ics").write_text("\n")
-    args = ["calendars", "apply", "-f", str(tmp_path / "a.yaml")]
+    args = ["config", "calendar", "apply", "-f", str(tmp_path / "a.yaml")]
     assert "a.ics: is empty" in run(*args, "--ics", str(tmp_path / "a.ics")).stderr
     args[-1] = str(tmp_path / "a.ics")
     assert "contains no calendar" in run(*args).stderr
@@ -175,7 +175,7 @@ def test_empty_calendar_file_is_rejected(run: Run, tmp_path: Path) -> None:
 def test_a_calendar_file_without_an_event_is_refused(run: Run, tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("name: a\n")
     (tmp_path / "a.ics").write_text("BEGIN:VCALENDAR\nVERSION:2.0\nEND:VCALENDAR\n")
-    args = ["calendars", "apply", "-f", str(tmp_path / "a.yaml")]
+    args = ["config", "calendar", "apply", "-f", str(tmp_path / "a.yaml")]
     assert "a.ics: has no event" in run(*args, "--ics", str(tmp_path / "a.ics")).stderr
 
 

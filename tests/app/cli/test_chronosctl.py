@@ -132,11 +132,11 @@ def test_confirmed_read_goes_through_the_leader(
 ) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     before = served_api_node.store.index
-    assert len(json_output(run("--confirmed", "job", "list", "-o", "json"))) == 2
+    assert len(json_output(run("--linearizable", "job", "list", "-o", "json"))) == 2
     assert served_api_node.store.index == before + 1
     served_api_node.store.is_ready = False
     assert run("job", "list").exit_code == 0
-    alone = run("--confirmed", "job", "list")
+    alone = run("--linearizable", "job", "list")
     assert alone.exit_code == 1
     assert "NO_LEADER" in alone.output
 
@@ -149,17 +149,17 @@ def test_job_is_enabled_disabled_triggered_and_deleted(
     assert "enabled" in run("job", "enable", "ops/beat").stdout
     assert "disabled" in run("job", "disable", "ops/beat").stdout
     assert run("job", "next", "ops/beat", "--count", "3").stdout.count("\n20") == 3
-    execution = json_output(run("job", "trigger", "ops/beat", "-o", "json"))
+    execution = json_output(run("job", "run", "ops/beat", "-o", "json"))
     served_api_node.begin(execution["id"])
     served_api_node.finish(execution["id"], AttemptOutcome.SUCCESS)
-    listed = json_output(run("execution", "list", "--job", "ops/beat", "-o", "json"))
+    listed = json_output(run("run", "list", "--job", "ops/beat", "-o", "json"))
     assert [row["id"] for row in listed] in ([execution["id"]], [])
-    details = run("execution", "get", execution["id"])
+    details = run("run", "get", execution["id"])
     assert "attempt 1: success" in details.stdout
-    assert "runs again" in run("execution", "replay", execution["id"]).stdout
+    assert "runs again" in run("run", "rerun", execution["id"]).stdout
     (waiting,) = served_api_node.store.view.open_executions()
-    assert "cancelled" in run("execution", "cancel", waiting.id).stdout
-    unfinished = run("job", "trigger", "ops/beat", "--wait", "10ms")
+    assert "cancelled" in run("run", "cancel", waiting.id).stdout
+    unfinished = run("job", "run", "ops/beat", "--wait", "10ms")
     assert unfinished.exit_code == 1
     assert "deleted" in run("job", "delete", "ops/beat").stdout
     assert run("job", "get", "ops/beat").exit_code == 1
@@ -185,8 +185,8 @@ def test_sql_output_format_follows_the_file_extension(
 
 def test_batch_forecast_reports_missing_history(run: Run, tmp_path: Path) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
-    assert "not enough data" in run("batch", "--since", "2099-01-01T20:00:00Z").stdout
-    assert "tag" in run("batch", "--tag", "team").stderr
+    assert "not enough data" in run("insight", "batch", "--since", "2099-01-01T20:00:00Z").stdout
+    assert "tag" in run("insight", "batch", "--tag", "team").stderr
 
 
 def test_explain_sql_cluster_and_demo_commands_work(run: Run, served_api_node: ApiNode) -> None:
@@ -337,7 +337,7 @@ retry_policy: {max_attempts: 1}
     assert "no output yet" in run("run", "logs", "default/dump").stderr
     store, log = served_api_node.context.dispatch.logs, LogId(execution, 1)
     store.append(log, encode_text(b"dumping\n", 1, Stream.STDOUT) + END)
-    assert run("execution", "output", execution).stdout == "dumping\n"
+    assert run("run", "logs", execution).stdout == "dumping\n"
     assert run("run", "logs", "dump").stdout == "dumping\n"
     ended = AttemptResult(
         execution_id=execution,
@@ -351,10 +351,10 @@ retry_policy: {max_attempts: 1}
         report=AttemptReport(log=LogSummary(size_bytes=8)),
     )
     served_api_node.store.apply(RecordExecutions(results=(ended,)))
-    followed = run("execution", "output", execution, "--follow")
+    followed = run("run", "logs", execution, "--follow")
     assert (followed.stdout, followed.exit_code) == ("dumping\n", 1)
     assert served_api_node.history.wait_for(served_api_node.store.index, 60)
-    output = run("execution", "get", execution).stdout
+    output = run("run", "get", execution).stdout
     assert "failed (exit status 3)" in output
     assert "output:\nno space left\n" in output
     logs = run("run", "logs", execution, "-f")
@@ -419,8 +419,8 @@ def test_bad_file_is_reported_and_nothing_is_written(
         (("job", "list", "--limit", "many"), 2, "--limit"),
         (("job", "create"), 2, "--file"),
         (("job", "create", "-f", "/nothing.yaml"), 2, "/nothing.yaml"),
-        (("execution", "list", "--status", "done"), 1, "status"),
-        (("execution", "list", "--limit", "-1"), 2, "--limit"),
+        (("run", "list", "--status", "done"), 1, "status"),
+        (("run", "list", "--limit", "-1"), 2, "--limit"),
         (("import", "crontab", "/nothing", "--url-template", "http://h/{line}"), 2, "/nothing"),
         (("import", "crontab", "/etc/hostname", "--url-template", "h"), 2, "url-template"),
         (("job", "dance"), 2, "dance"),
@@ -462,17 +462,17 @@ def test_events_are_listed_oldest_first_and_followed_until_interrupted(
 ) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     wait_for(lambda: served_api_node.live.newest.entry == served_api_node.store.index)
-    listed = json_output(run("events", "--kind", "job_created", "-o", "json"))
+    listed = json_output(run("event", "tail", "--kind", "job_created", "-o", "json"))
     assert [event["job_name"] for event in listed] == ["nightly", "beat"]
-    assert "ops/beat" in run("events", "-n", "ops").stdout
-    assert run("events", "--kind", "nothing").exit_code == 1
+    assert "ops/beat" in run("event", "tail", "-n", "ops").stdout
+    assert run("event", "tail", "--kind", "nothing").exit_code == 1
 
     def interrupted(*_: object, **__: object) -> Iterator[dict[str, Any]]:
         yield {"kind": "gap", "text": "some are gone"}
         raise KeyboardInterrupt
 
     monkeypatch.setattr(Client, "follow_events", interrupted)
-    followed = run("events", "--follow", "--kind", "job_created")
+    followed = run("event", "tail", "--follow", "--kind", "job_created")
     assert followed.exit_code == 0
     assert [line[24:].split()[0] for line in followed.stdout.splitlines()] == [
         "job_created",
@@ -485,16 +485,16 @@ def test_timeline_and_calendar_are_printed_as_rows(
     run: Run, served_api_node: ApiNode, tmp_path: Path
 ) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
-    run("job", "trigger", "ops/beat")
+    run("job", "run", "ops/beat")
     identity = served_api_node.store.view.open_executions()[0].id
     served_api_node.begin(identity)
-    assert "ops/beat  1     0       1     0" in run("timeline").stdout
-    run("execution", "cancel", identity)
+    assert "ops/beat  1     0       1     0" in run("run", "timeline").stdout
+    run("run", "cancel", identity)
     assert served_api_node.history.wait_for(served_api_node.store.index, 120)
-    (day,) = json_output(run("calendar", "-o", "json"))["days"]
-    assert day["date"] in run("calendar", "--job", "ops/beat").stdout
-    assert run("calendar", "--zone", "Mars").exit_code == 1
-    assert run("timeline", "--by", "colour").exit_code == 1
+    (day,) = json_output(run("run", "heatmap", "-o", "json"))["days"]
+    assert day["date"] in run("run", "heatmap", "--job", "ops/beat").stdout
+    assert run("run", "heatmap", "--zone", "Mars").exit_code == 1
+    assert run("run", "timeline", "--by", "colour").exit_code == 1
 
 
 def test_why_accepts_informal_times(run: Run, tmp_path: Path) -> None:
@@ -506,9 +506,9 @@ def test_why_accepts_informal_times(run: Run, tmp_path: Path) -> None:
         "2 h ago",
         "yesterday at noon",
     ):
-        explanation = json_output(run("why", "default/nightly", time_text, "-o", "json"))
+        explanation = json_output(run("job", "why", "default/nightly", time_text, "-o", "json"))
         assert explanation["verdict"] == "not_created"
-    refused = run("why", "default/nightly", "after lunch")
+    refused = run("job", "why", "default/nightly", "after lunch")
     assert refused.exit_code == 2
     assert "yesterday 02:00" in " ".join(refused.output.replace("\u2502", " ").split())
 
@@ -523,17 +523,17 @@ def test_job_groups_lists_tags_and_namespaces(run: Run, tmp_path: Path) -> None:
 
 def test_bulk_change_is_applied_and_undone(run: Run, tmp_path: Path) -> None:
     assert run("job", "create", "-f", write_jobs_file(tmp_path, TWO)).exit_code == 0
-    change = ("bulk", "change", "-q", "nightly", "--set", "timezone=Asia/Tokyo")
+    change = ("job", "bulk", "change", "-q", "nightly", "--set", "timezone=Asia/Tokyo")
     assert "would change: 1 jobs" in run(*change, "--dry-run").stdout
     done = json_output(run(*change, "--set", "tags.tier=1", "-o", "json"))
     job = json_output(run("job", "get", "default/nightly", "-o", "json"))
     assert (job["timezone"], job["tags"]) == ("Asia/Tokyo", {"tier": "1"})
-    undo = ("bulk", "undo", done["undo"]["batch"])
+    undo = ("job", "bulk", "undo", done["undo"]["batch"])
     assert "would be reverted: 1 jobs" in run(*undo, "--dry-run").stdout
     assert json_output(run("job", "get", "default/nightly", "-o", "json")) == job
     assert run(*undo).exit_code == 0
     assert json_output(run("job", "get", "default/nightly", "-o", "json"))["tags"] == {}
-    assert run("bulk", "do", "delete").exit_code == 2
+    assert run("job", "bulk", "do", "delete").exit_code == 2
     for pair in (("tags=null", "tags.a=b"), ("tags.a=b", "tags=null"), ("timezone",)):
         refused = run(*change[:4], *(arg for assignment in pair for arg in ("--set", assignment)))
         assert (refused.exit_code, "--set" in refused.stderr) == (2, True)
@@ -542,10 +542,10 @@ def test_bulk_change_is_applied_and_undone(run: Run, tmp_path: Path) -> None:
 def test_canary_is_started_compared_and_rolled_back(run: Run, tmp_path: Path) -> None:
     run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     new = write_jobs_file(tmp_path, "timeout: 9s")
-    begun = run("canary", "start", "default/nightly", "-f", new, "--steps", "20,50")
+    begun = run("job", "canary", "start", "default/nightly", "-f", new, "--steps", "20,50")
     assert "version 2 takes 20 % of the runs" in begun.stdout, begun.output
-    assert "both versions must have runs" in run("canary", "get", "default/nightly").stdout
+    assert "both versions must have runs" in run("job", "canary", "get", "default/nightly").stdout
     assert run("job", "set", "default/nightly", "timeout=8s").exit_code == 1
-    taken_back = run("canary", "rollback", "default/nightly", "--reason", "too short")
+    taken_back = run("job", "canary", "rollback", "default/nightly", "--reason", "too short")
     assert "rolled back, as version 3" in taken_back.stdout
     assert json_output(run("job", "get", "default/nightly", "-o", "json"))["timeout"] == "5m"

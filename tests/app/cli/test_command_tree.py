@@ -17,8 +17,7 @@ def find(words):
 
 
 def visible(words=""):
-    group = find(words)
-    return [name for name in group.list_commands(None) if not group.get_command(None, name).hidden]
+    return find(words).list_commands(None)
 
 
 def test_the_top_level_is_short():
@@ -28,9 +27,7 @@ def test_the_top_level_is_short():
 def test_every_declared_name_leads_to_its_command():
     for owner in builtin_features():
         for declared in owner.commands:
-            command, *aliases = map(find, declared.names)
-            assert command.hidden == declared.hidden, declared.name
-            assert all(alias.hidden and alias.help == command.help for alias in aliases)
+            assert find(declared.name).name == declared.name.split()[-1]
 
 
 @pytest.mark.parametrize("words", ["jobs list", "runs logs", "access policies test"])
@@ -42,6 +39,11 @@ def test_plural_nouns_are_accepted(words):
 def test_other_names_are_usage_errors(words):
     result = CliRunner().invoke(app, words)
     assert (result.exit_code, "No such command" in result.output) == (2, True)
+
+
+def test_a_command_that_is_typed_without_its_group_is_suggested():
+    result = CliRunner().invoke(app, ["secret", "list"])
+    assert (result.exit_code, "config secret" in result.output) == (2, True)
 
 
 def test_another_package_can_add_to_the_top_level_and_to_a_group(monkeypatch):
@@ -56,7 +58,7 @@ def test_commands_outlive_the_feature_that_declared_their_group(monkeypatch):
     names = [name for name in feature._builtin_names() if name != "cluster"]
     monkeypatch.setattr(feature, "_builtin_names", lambda: names)
     assert "status" not in visible("cluster")
-    assert visible("cluster") == find("cluster").list_commands(None) != []
+    assert "worker" in visible("cluster")
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

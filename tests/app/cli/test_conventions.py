@@ -44,9 +44,9 @@ def commands():
     def below(group, prefix):
         for name in group.list_commands(None):
             command = group.get_command(None, name)
-            if hasattr(command, "list_commands") and not command.hidden:
+            if hasattr(command, "list_commands"):
                 yield from below(command, f"{prefix}{name} ")
-            elif not command.hidden:
+            else:
                 yield prefix + name, command
 
     return dict(below(get_command(app), ""))
@@ -133,7 +133,7 @@ def test_lists_that_the_node_cannot_filter_take_a_namespace(run):
             "all",
         )
         assert started.exit_code == 0, started.output
-    for words in (["pauses"], ["backfill", "list"]):
+    for words in (["job", "pauses"], ["job", "backfill", "list"]):
         assert len(run("job", *words, "-o", "name").stdout.split()) == 2
         assert len(run("job", *words, "-n", "ops", "-o", "name").stdout.split()) == 1
 

@@ -59,9 +59,9 @@ def parameters():
     def below(group, prefix):
         for name in group.list_commands(None):
             command = group.get_command(None, name)
-            if not command.hidden and hasattr(command, "list_commands"):
+            if hasattr(command, "list_commands"):
                 yield from below(command, f"{prefix}{name} ")
-            elif not command.hidden:
+            else:
                 for parameter in command.params:
                     if not getattr(parameter, "is_flag", False):
                         yield f"{prefix}{name} {parameter.opts[0]}", parameter

@@ -41,7 +41,6 @@ def test_every_example_parses(line):
     command, words = get_command(app), shlex.split(line.partition(" > ")[0])
     while hasattr(command, "list_commands"):
         command = command.get_command(None, words.pop(0))
-        assert not command.hidden
     assert command.make_context("example", words).args == []
 
 

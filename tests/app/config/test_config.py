@@ -53,6 +53,13 @@ def test_documented_file_is_loaded(tmp_path: Path) -> None:
     assert config.auth.keys[0].name == "ops"
 
 
+def test_a_removed_setting_is_refused_with_its_replacement(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("CHRONOS_TRACES__SUCCESSES", "0.5")
+    problems = problems_of(tmp_path, "cluster: {held: true}")
+    assert problems["cluster.held"].hint == "write cluster.standby instead"
+    assert problems["traces.successes"].hint == "write traces.sample_ratio instead"
+
+
 def test_enum_values_are_case_insensitive(tmp_path: Path) -> None:
     config = load(tmp_path, "logging: {level: INFO}\nscheduler: {missed_run_policy: Execute One}")
     assert config.logging.level == "info"

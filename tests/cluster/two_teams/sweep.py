@@ -234,7 +234,7 @@ class Sweep:
     def commands(self) -> None:
         self.chronosctl("job", "list", "-o", "yaml")
         self.chronosctl("job", "get", "alpha/know")  # the hint suggests similar names
-        self.chronosctl("job", "trigger", "alpha/known")
+        self.chronosctl("job", "run", "alpha/known")
 
 
 @contextmanager

@@ -35,34 +35,34 @@ def test_user_logs_in_sees_missing_permissions_and_logs_out(run: Run, tmp_path: 
         file = tmp_path / f"{name}.yaml"
         file.write_text(f"{{kind: user, name: {name}, roles: [{role}]}}")
         assert run(*root, "apply", "-f", str(file)).exit_code == 0
-    assert run(*root, "auth", "password", "ann", stdin=f"{PASSWORD}\n").exit_code == 0
+    assert run(*root, "access", "password", "ann", stdin=f"{PASSWORD}\n").exit_code == 0
     assert run("job", "list").exit_code == 1
     assert run("login", "--user", "ann", stdin="wrong\n").exit_code == 1
     assert "ann is logged in" in run("login", "--user", "ann", stdin=f"{PASSWORD}\n").output
     sessions_file = tmp_path / "own" / "chronos" / "sessions.json"
     assert sessions_file.stat().st_mode & 0o777 == 0o600
     assert run("job", "list").exit_code == 0
-    assert run("auth", "whoami").output.startswith("ann\n")
-    assert run("auth", "can-i", "job:read").output == "yes\n"
-    assert "boss can grant it" in run("auth", "can-i", "job:delete").output
+    assert run("access", "whoami").output.startswith("ann\n")
+    assert run("access", "can-i", "job:read").output == "yes\n"
+    assert "boss can grant it" in run("access", "can-i", "job:delete").output
     refused = run("get", "users")
     assert "boss can grant it" in refused.stderr
-    assert "ann\nboss\n" in run(*root, "auth", "who-can", "job:read").output
+    assert "ann\nboss\n" in run(*root, "access", "who-can", "job:read").output
     assert run("logout").exit_code == 0
     assert run("job", "list").exit_code == 1
 
 
 def test_a_key_is_printed_alone_and_rotated(run: Run) -> None:
     root = ("--api-key", ADMIN)
-    created = run(*root, "key", "create", "ci", "--role", "viewer", "--expires", "90d")
+    created = run(*root, "access", "key", "create", "ci", "--role", "viewer", "--expires", "90d")
     text = created.stdout.strip()
     assert text.startswith("chr_")
     assert run("--api-key", text, "job", "list").exit_code == 0
-    rotated = run(*root, "key", "rotate", "ci", "--overlap", "0s").stdout.strip()
+    rotated = run(*root, "access", "key", "rotate", "ci", "--overlap", "0s").stdout.strip()
     assert run("--api-key", text, "job", "list").exit_code == 1
     assert run("--api-key", rotated, "job", "list").exit_code == 0
-    assert "viewer" in run(*root, "key", "list").output
-    assert run(*root, "key", "delete", "ci").exit_code == 0
+    assert "viewer" in run(*root, "access", "key", "list").output
+    assert run(*root, "access", "key", "delete", "ci").exit_code == 0
     assert run("--api-key", rotated, "job", "list").exit_code == 1
 
 
@@ -73,11 +73,13 @@ def test_owners_are_listed_and_transferred(run):
         "{kind: trigger, name: push, namespace: web, job: etl/load}"
     )
     assert run(*root, "apply", "-f", "-", stdin=documents).exit_code == 0
-    assert "job:trigger" in run(*root, "owner", "list", "--owner", "root").output
-    assert "trigger/web/push" not in run(*root, "owner", "list", "--suspended").output
-    assert run(*root, "owner", "transfer", "trigger/web/push", "--to", "ann").exit_code == 1
-    assert run(*root, "owner", "transfer", "--from", "root", "--to", "bob").exit_code == 0
-    assert "trigger/web/push" in run(*root, "owner", "list", "--owner", "bob").output
+    assert "job:trigger" in run(*root, "access", "owner", "list", "--owner", "root").output
+    assert "trigger/web/push" not in run(*root, "access", "owner", "list", "--suspended").output
+    assert (
+        run(*root, "access", "owner", "transfer", "trigger/web/push", "--to", "ann").exit_code == 1
+    )
+    assert run(*root, "access", "owner", "transfer", "--from", "root", "--to", "bob").exit_code == 0
+    assert "trigger/web/push" in run(*root, "access", "owner", "list", "--owner", "bob").output
 
 
 @pytest.mark.slow

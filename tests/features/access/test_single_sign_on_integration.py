@@ -62,7 +62,7 @@ def test_the_cli_logs_in_through_a_browser(
     result = CliRunner().invoke(app, command)
     assert "ann is logged in" in result.output, result
     assert "You are logged in" in pages[0]
-    listed = CliRunner().invoke(app, ["--url", node, "auth", "can-i", "job:delete"])
+    listed = CliRunner().invoke(app, ["--url", node, "access", "can-i", "job:delete"])
     assert listed.output.endswith("yes\n")
     browser("eve")
     refused = CliRunner().invoke(app, command)

@@ -1,4 +1,4 @@
-"""Tests for `chronosctl finding` against a real server."""
+"""Tests for `chronosctl insight anomaly` against a real server."""
 
 from __future__ import annotations
 
@@ -20,15 +20,18 @@ def test_anomaly_is_shown_by_id(run: Run, served_api_node: ApiNode) -> None:
     (job,) = json.loads(run("job", "list", "-o", "json").stdout)
     anomaly = replace(make_finding(), job_id=job["id"])
     served_api_node.store.apply(RecordFindings(findings=(anomaly,)))
-    result = run("finding", "show", anomaly.id)
+    result = run("insight", "anomaly", "show", anomaly.id)
     assert result.exit_code == 0, result.output
     assert f"id: {anomaly.id}" in result.stdout
-    assert json.loads(run("finding", "show", anomaly.id, "-o", "json").stdout)["state"] == "open"
-    assert "state: open" in run("finding", "show", anomaly.id, "-o", "table").stdout
+    assert (
+        json.loads(run("insight", "anomaly", "show", anomaly.id, "-o", "json").stdout)["state"]
+        == "open"
+    )
+    assert "state: open" in run("insight", "anomaly", "show", anomaly.id, "-o", "table").stdout
 
 
 def test_error_names_an_unknown_anomaly(run: Run) -> None:
-    result = run("finding", "show", "fin_0")
+    result = run("insight", "anomaly", "show", "fin_0")
     assert result.exit_code == 1
     assert "fin_0" in result.output
 
@@ -39,9 +42,15 @@ def test_feedback_is_given_listed_and_counted(run: Run, served_api_node: ApiNode
     (job,) = json.loads(run("job", "list", "-o", "json").stdout)
     anomaly = make_finding(job_id=job["id"], last_us=served_api_node.clock.now_us())
     served_api_node.store.apply(RecordFindings(findings=(anomaly,)))
-    assert run("finding", "expected", anomaly.id, "--repeats", "weekly").exit_code == 0
-    listed = run("finding", "list", "--feedback", "expected", "-o", "json")
+    assert run("insight", "anomaly", "expected", anomaly.id, "--repeats", "weekly").exit_code == 0
+    listed = run("insight", "anomaly", "list", "--feedback", "expected", "-o", "json")
     assert json.loads(listed.stdout)[0]["repeats"] == "weekly"
-    assert run("finding", "false-positive", anomaly.id).exit_code == 0
-    assert run("finding", "precision").stdout.split()[-5:] == ["default/a", "1", "1", "0", "0%"]
+    assert run("insight", "anomaly", "false-positive", anomaly.id).exit_code == 0
+    assert run("insight", "anomaly", "precision").stdout.split()[-5:] == [
+        "default/a",
+        "1",
+        "1",
+        "0",
+        "0%",
+    ]
     assert "not enough history" in run("insight", "accuracy", "default/a").stdout

@@ -60,10 +60,10 @@ def test_a_question_is_answered_and_its_sql_shown(run: Run) -> None:
 @pytest.mark.slow
 def test_repairs_and_schedules_are_proposed(run: Run) -> None:
     run("ask", f"call {URL} every day at 6am", "--yes")
-    assert "0 failures" in run("troubleshoot", "default/run").output
-    assert run("troubleshoot", "default/run", "--fix", "1").exit_code
+    assert "0 failures" in run("job", "troubleshoot", "default/run").output
+    assert run("job", "troubleshoot", "default/run", "--fix", "1").exit_code
     assert "certificate" in run("ask", "why does it fail with: certificate expired").output
-    assert "Every night" in run("suggest", "backup", "of", "orders").output
+    assert "Every night" in run("insight", "recommend", "schedule", "backup", "of", "orders").output
 
 
 @pytest.mark.slow
@@ -76,8 +76,8 @@ def test_troubleshooting_says_that_the_job_has_succeeded_again(run: Run, tmp_pat
         f"run,{day},06:00,5,failed,No space left on device\nrun,{day},07:00,5,ok,\n"
     )
     assert run("import", "history", str(file)).exit_code == 0
-    wait_for(lambda: "1 failures" in run("troubleshoot", "default/run").output)
-    output = run("troubleshoot", "default/run").output
+    wait_for(lambda: "1 failures" in run("job", "troubleshoot", "default/run").output)
+    output = run("job", "troubleshoot", "default/run").output
     latest = local_time(f"{day}T07:05:00Z")
     assert f"1 run has succeeded since the latest failure, most recently at {latest}" in output
     assert "Free up disk space" in output

@@ -17,7 +17,7 @@ TIMEOUT_S = 180
 
 
 def audit(node, *words):
-    return CliRunner().invoke(chronosctl, ["--url", node.url, "audit", *words])
+    return CliRunner().invoke(chronosctl, ["--url", node.url, "access", "audit", *words])
 
 
 def status(node):

@@ -83,7 +83,7 @@ def test_a_restored_standby_node_dispatches_nothing_until_released(tmp_path: Pat
         http, raft, peer = free_ports(3)
         standby = Node("n1", tmp_path / "new", f"127.0.0.1:{http}", f"127.0.0.1:{raft}")
         standby.peers = [f"127.0.0.1:{peer}"]  # as listed in the settings of the live cluster
-        standby.flags = ("--held",)
+        standby.flags = ("--standby",)
         standby.start()
         try:
             wait_for(standby.healthy)

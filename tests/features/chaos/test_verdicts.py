@@ -330,7 +330,7 @@ async def test_the_exit_code_and_the_alarm_follow_the_result(
     await leader.add_job()
     spec = {"name": "e", "fault": "slow", "duration": "4s", "schedule": "@yearly"}
     await leader.call("POST", "/api/v1/experiments", spec)
-    command = ["--url", leader.url, "experiment", "run", "e", "--wait", "-o", "json"]
+    command = ["--url", leader.url, "cluster", "experiment", "run", "e", "--wait", "-o", "json"]
     waiting = asyncio.create_task(asyncio.to_thread(CliRunner().invoke, chronosctl, command))
     while not (leader.view.trial("default/e").asked_us or waiting.done()):  # noqa: ASYNC110
         await asyncio.sleep(0.01)

@@ -1,4 +1,4 @@
-"""Tests that the output, exit code and reports of `chronosctl compliance` agree."""
+"""Tests that the output, exit code and reports of `chronosctl access compliance` agree."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def test_every_format_shows_the_same_statuses(
     body = {"deed": "access_review", "done_on": today, "evidence": "W" * 2_000}
     draft = Draft(kind="attestation", namespace="", name="longer-than-a-page", body=body)
     served_api_node.store.apply(ApplyResources(save=(draft,)))
-    result = json.loads(run("compliance", "pci_dss", "-o", "json").stdout)
+    result = json.loads(run("access", "compliance", "pci_dss", "-o", "json").stdout)
     statuses = [(control["control_id"], control["status"]) for control in result["controls"]]
     assert {status for _, status in statuses} == {"passed", "failed", "unknown"}
     totals = "{passed} passed, {failed} failed, {unknown} unknown ({manual} needing".format(
@@ -34,15 +34,15 @@ def test_every_format_shows_the_same_statuses(
     )
 
     assert result.pop("controls")
-    assert result in json.loads(run("compliance", "-o", "json").stdout)
-    table = run("compliance", "pci_dss").stdout
+    assert result in json.loads(run("access", "compliance", "-o", "json").stdout)
+    table = run("access", "compliance", "pci_dss").stdout
     assert re.findall(r"^([\d.]+) +(\w+)", table, re.MULTILINE)[: len(statuses)] == statuses
     assert totals in table
     assert "7.2.4: unknown, needs manual evidence" in table
 
     files = {suffix: tmp_path / f"report.{suffix}" for suffix in ("pdf", "xlsx", "csv")}
     for file in files.values():
-        written = run("compliance", "pci_dss", "--check", "-f", str(file))
+        written = run("access", "compliance", "pci_dss", "--check", "-f", str(file))
         assert (written.exit_code, totals in written.stdout) == (1, True), written.output
     text = "".join(page.extract_text() for page in pypdf.PdfReader(files["pdf"]).pages)
     cells = re.findall(r"^(\d+\.\d+\.\d+)\n.*?^(passed|failed|unknown)$", text, re.M | re.S)
@@ -62,6 +62,6 @@ def test_the_exit_code_follows_the_worst_status(
         method = outcome if name == "login" else "passed"
         fixed = check._replace(function=lambda _, found, m=method, **__: getattr(found, m)("x"))
         monkeypatch.setitem(CHECKS, name, fixed)
-    assert run("compliance", "soc2", "--check").exit_code == code
-    assert run("compliance", "--check").exit_code == code
-    assert run("compliance", "soc2").exit_code == 0
+    assert run("access", "compliance", "soc2", "--check").exit_code == code
+    assert run("access", "compliance", "--check").exit_code == code
+    assert run("access", "compliance", "soc2").exit_code == 0

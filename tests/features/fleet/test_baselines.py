@@ -383,15 +383,15 @@ def test_a_refused_plan_shows_every_reason_and_fails(fleet: Fleet, eu: Member, u
     rule = {"kind": "rule", "name": "a", "channels": ["first-missing"]}
     fleet.edit(rule, rule | {"name": "b", "channels": ["second-missing"]})
     for command in (["plan"], ["plan", "-o", "json"], ["push", "--yes"]):
-        result = fleet.run("baseline", *command, fleet.name)
+        result = fleet.run("cluster", "baseline", *command, fleet.name)
         assert result.exit_code == 1
         assert "first-missing" in result.stdout
         assert "second-missing" in result.stdout
     assert re.search(r"eu +refused.*\nus +unknown", result.stdout)
     assert set(fleet.states().values()) == {"unpushed"}
-    assert fleet.run("baseline", "push", fleet.name, "--yes", "--force").exit_code == 0
+    assert fleet.run("cluster", "baseline", "push", fleet.name, "--yes", "--force").exit_code == 0
     eu.hook = unavailable
-    assert fleet.run("baseline", "plan", fleet.name).exit_code == 0
+    assert fleet.run("cluster", "baseline", "plan", fleet.name).exit_code == 0
 
 
 @pytest.mark.slow
@@ -410,8 +410,11 @@ async def test_a_member_has_the_version_of_its_oldest_node(
         response = JSONResponse({"data": status})
         eu.hook = lambda scope, r=response: r if scope["path"].endswith("/status") else None
         await fleet.poll()
-        assert fleet.run("fleet", "next", "--version", wanted).stdout == expected
-    assert "not a version number" in fleet.run("fleet", "next", "--version", "latest").stderr
+        assert fleet.run("cluster", "fleet", "next", "--version", wanted).stdout == expected
+    assert (
+        "not a version number"
+        in fleet.run("cluster", "fleet", "next", "--version", "latest").stderr
+    )
 
 
 async def test_a_new_leader_does_not_count_an_outage_as_proof(
@@ -470,9 +473,11 @@ async def test_the_guide_works_as_written(
         assert re.search(r"eu +synced", output["baseline status"])
         assert member.api_node.store.view.job("default/tidy").enabled
 
-        viewer = fleet.run("--url", member.url, "key", "create", "reader", "--role", "viewer")
-        fleet.run("connection", "set", "eu", "--password", stdin=viewer.stdout)
-        refused = fleet.run("baseline", "push", "house-rules", "--yes")
+        viewer = fleet.run(
+            "--url", member.url, "access", "key", "create", "reader", "--role", "viewer"
+        )
+        fleet.run("config", "connection", "set", "eu", "--password", stdin=viewer.stdout)
+        refused = fleet.run("cluster", "baseline", "push", "house-rules", "--yes")
         assert refused.exit_code == 1
         assert re.search(r"refused .*403.*semaphore:update", refused.stdout)
     finally:

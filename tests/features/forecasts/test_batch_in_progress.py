@@ -143,7 +143,7 @@ def test_finished_runs_count_with_their_real_end(night: Night, run: Run, pages: 
     assert forecast["finished"]
     assert minute_of(forecast["p5"]) == minute_of(forecast["p95"]) == "04:30"
     end = local_time(forecast["p50"])
-    assert f"finished at {end}" in run("batch", "--hours", "20:00-06:00").stdout
+    assert f"finished at {end}" in run("insight", "batch", "--hours", "20:00-06:00").stdout
     shown = pages.open("forecasts.forecasts", batch_by="04:15")
     assert panel_texts(shown, "answer") == [
         "Tonight's batch ended at 04:30, after 04:15. The last job was load."

@@ -1,4 +1,4 @@
-"""Tests for planning and promoting a branch with `chronosctl repository` and plain Git."""
+"""Tests for planning and promoting a branch with `chronosctl config repository` and plain Git."""
 
 from __future__ import annotations
 
@@ -36,16 +36,19 @@ def test_a_branch_is_planned_and_merged(run: Run, tmp_path: Path) -> None:
         file = tmp_path / "things.yaml"
         file.write_text(RESOURCES_YAML.format(url=forge.url, user=USER, token=TOKEN))
         assert run("apply", "-f", str(file)).exit_code == 0
-        result = run("repository", "plan", "production")
+        result = run("config", "repository", "plan", "production")
         assert (result.exit_code, result.stdout.splitlines()[0]) == (0, "1 created")
-        assert "job/default/b" in run("repository", "plan", "production", "--ref", "staging").stdout
-        promote = ("repository", "promote", "production", "--from", "staging")
+        assert (
+            "job/default/b"
+            in run("config", "repository", "plan", "production", "--ref", "staging").stdout
+        )
+        promote = ("config", "repository", "promote", "production", "--from", "staging")
         refused = run(*promote)
         assert refused.exit_code == 1
         assert "has no forge" in refused.stderr
         assert "merged as" in run(*promote, "--merge").stdout
         assert forge.git("log", "-1", "--format=%s", "main") == "Merge staging into main"
         forge.commit({"b.yaml": job("b", "every now and then")})
-        result = run("repository", "plan", "production", "--ref", "staging")
+        result = run("config", "repository", "plan", "production", "--ref", "staging")
         assert result.exit_code == 1
         assert "refused: b.yaml: b.schedule" in result.stdout

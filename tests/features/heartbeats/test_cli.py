@@ -1,4 +1,4 @@
-"""Tests for `chronosctl watch` and `chronosctl exec`."""
+"""Tests for `chronosctl job heartbeat` and `chronosctl job exec`."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.kit.fixtures.cli import Run
 
 
 def run_exec(address: str, *command: str) -> subprocess.CompletedProcess[bytes]:
-    """Run `chronosctl exec` as cron would: in its own process, with real streams."""
-    options = ("exec", "--tries", "1", address, "--")
+    """Run `chronosctl job exec` as cron would: in its own process, with real streams."""
+    options = ("job", "exec", "--tries", "1", address, "--")
     program = [sys.executable, "-m", "app.cli.main", *options, *command]
     return subprocess.run(program, capture_output=True, check=False, timeout=60)
 
@@ -30,7 +30,7 @@ def latest(api_node: ApiNode) -> Any:
 def test_exec_reports_the_commands_exit_status_and_output(
     run: Run, served_api_node: ApiNode
 ) -> None:
-    output = run("watch", "ops/backup", "--schedule", "0 3 * * *").output
+    output = run("job", "heartbeat", "ops/backup", "--schedule", "0 3 * * *").output
     address = next(word for word in output.split() if "/ping/" in word)
     script = "import sys; print('copied'); print('no space', file=sys.stderr); sys.exit(3)"
     done = run_exec(address, sys.executable, "-c", script)
@@ -57,7 +57,7 @@ def test_command_runs_even_if_the_ca_file_is_missing(monkeypatch, tmp_path) -> N
 
 
 def test_a_command_creates_its_heartbeat_job(run: Run, served_api_node: ApiNode) -> None:
-    run("exec", "ops/backup", "--create", "0 3 * * *", "--", "true")
+    run("job", "exec", "ops/backup", "--create", "0 3 * * *", "--", "true")
     (job,) = served_api_node.store.view.jobs()
     assert (job.namespace, job.name, job.spec.schedule) == ("ops", "backup", "0 3 * * *")
     assert latest(served_api_node)["status"] == "success"

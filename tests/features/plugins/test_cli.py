@@ -1,4 +1,4 @@
-"""Tests for `chronosctl plugin`: checking, adding, disabling and listing plugins."""
+"""Tests for `chronosctl config plugin`: checking, adding, disabling and listing plugins."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from tests.kit.modules import constant_plugin, plugin
 def test_check_reports_hook_results_and_errors(run: Run, tmp_path: Path) -> None:
     file = tmp_path / "own.wasm"
     file.write_bytes(constant_plugin('{"problems":[]}'))
-    result = run("plugin", "check", str(file))
+    result = run("config", "plugin", "check", str(file))
     assert result.exit_code == 0
     assert "validate: works" in result.output
     file.write_bytes(plugin("unreachable", hook="before"))
-    result = run("plugin", "check", str(file), "-o", "json")
+    result = run("config", "plugin", "check", str(file), "-o", "json")
     assert result.exit_code == 1
     (call,) = json.loads(result.output)["calls"]
     assert call["fault"].startswith("the module executed an unreachable instruction")
     assert call["given"]["request"]["method"] == "POST"
     file.write_bytes(b"<html>")
-    result = run("plugin", "check", str(file))
+    result = run("config", "plugin", "check", str(file))
     assert "it is not a WebAssembly module" in result.output
-    missing = run("plugin", "check", str(tmp_path / "none.wasm"))
+    missing = run("config", "plugin", "check", str(tmp_path / "none.wasm"))
     assert (missing.exit_code, "cannot be read" in missing.stderr) == (2, True)
 
 
@@ -37,21 +37,23 @@ def test_a_plugin_is_added_updated_and_disabled(
     file.write_bytes(constant_plugin("{}", "request"))
     served_api_node.plugins.files.store(file.read_bytes())
     compile_into(served_api_node.plugins.files, file.read_bytes())
-    added = run("plugin", "add", "own", str(file), "--tag", "team:data", "--setting", "limit=2")
+    added = run(
+        "config", "plugin", "add", "own", str(file), "--tag", "team:data", "--setting", "limit=2"
+    )
     assert added.output == "own is at version 1, and called for: request\n"
-    assert run("plugin", "set", "own", "--on-error", "fail").exit_code == 0
-    assert run("plugin", "disable", "own").output == "own is off\n"
-    (line,) = run("plugin", "list").output.splitlines()[1:2]
+    assert run("config", "plugin", "set", "own", "--on-error", "fail").exit_code == 0
+    assert run("config", "plugin", "disable", "own").output == "own is off\n"
+    (line,) = run("config", "plugin", "list").output.splitlines()[1:2]
     assert line.split()[:3] == ["own", "off", "request"]
-    spec = json.loads(run("plugin", "show", "own", "-o", "json").output)
+    spec = json.loads(run("config", "plugin", "show", "own", "-o", "json").output)
     assert (spec["settings"], spec["tags"]) == ({"limit": "2"}, ["team:data"])
     assert (spec["on_error"], spec["enabled"]) == ("fail", False)
 
 
 def test_each_language_has_an_example(run: Run, tmp_path: Path) -> None:
     for language in ("rust", "go", "c", "assemblyscript"):
-        result = run("plugin", "new", str(tmp_path / language), "--language", language)
+        result = run("config", "plugin", "new", str(tmp_path / language), "--language", language)
         assert result.exit_code == 0
         assert [*(tmp_path / language).iterdir()]
-    again = run("plugin", "new", str(tmp_path / "c"))
+    again = run("config", "plugin", "new", str(tmp_path / "c"))
     assert "already exists" in again.stderr

@@ -41,10 +41,10 @@ class Refusal(AssertionError):
 
 
 class Editor:
-    """A client session that starts and drives `chronosctl debug`."""
+    """A client session that starts and drives `chronosctl run debug`."""
 
     def __init__(self, url: str):
-        command = [sys.executable, "-m", "app.cli.main", "--url", url, "debug"]
+        command = [sys.executable, "-m", "app.cli.main", "--url", url, "run", "debug"]
         pipe = subprocess.PIPE
         self._adapter = subprocess.Popen(command, cwd=ROOT, stdin=pipe, stdout=pipe)
         self._asked = 0

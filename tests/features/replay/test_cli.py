@@ -23,7 +23,7 @@ def finished_run(
     run: Run, api_node: ApiNode, outcome: AttemptOutcome = AttemptOutcome.SUCCESS
 ) -> str:
     run("job", "apply", "-f", "-", stdin=JOB + ONCE)
-    result = run("job", "trigger", "default/beat", "-o", "json")
+    result = run("job", "run", "default/beat", "-o", "json")
     identity = str(json.loads(result.stdout)["id"])
     api_node.begin(identity)
     api_node.finish(identity, outcome)
@@ -50,7 +50,9 @@ def positions(output: list[str]) -> list[str]:
 
 def test_an_execution_is_stepped_through_by_commands(run: Run, served_api_node: ApiNode) -> None:
     identity = finished_run(run, served_api_node)
-    result = run("replay", "step", identity, "-b", "request", "-w", "detail.url", stdin="c\nc\nq\n")
+    result = run(
+        "run", "replay", "step", identity, "-b", "request", "-w", "detail.url", stdin="c\nc\nq\n"
+    )
     assert result.exit_code == 0, result.output
     assert f"beat {identity}: success, 2 steps" in result.stdout
     assert "stops at: request" in result.stdout
@@ -136,7 +138,7 @@ def test_terminal_control_characters_are_not_printed() -> None:
 @pytest.mark.slow
 def test_two_executions_are_compared(run: Run, served_api_node: ApiNode) -> None:
     first, second = finished_run(run, served_api_node), finished_run(run, served_api_node)
-    same = run("replay", "compare", first, second)
+    same = run("run", "replay", "compare", first, second)
     assert same.exit_code == 0, same.output
     assert "both runs match" in same.stdout
     worse = run(
@@ -144,7 +146,7 @@ def test_two_executions_are_compared(run: Run, served_api_node: ApiNode) -> None
     )
     assert worse.exit_code == 1
     assert "first difference: attempt 1, outcome" in worse.stdout
-    assert json.loads(run("replay", "compare", first, second, "-o", "json").stdout)["rows"]
+    assert json.loads(run("run", "replay", "compare", first, second, "-o", "json").stdout)["rows"]
 
 
 def test_an_export_is_written_and_stepped_through_without_a_node(
@@ -153,10 +155,13 @@ def test_an_export_is_written_and_stepped_through_without_a_node(
     identity = finished_run(run, served_api_node)
     page, file = tmp_path / "run.html", tmp_path / "run.json"
     assert (
-        run("replay", "export", identity, "--format", "html", "--output", str(page)).exit_code == 0
+        run(
+            "run", "replay", "export", identity, "--format", "html", "--output", str(page)
+        ).exit_code
+        == 0
     )
     assert identity in page.read_text(encoding="utf-8")
-    result = run("replay", "export", identity, "--format", "json", "-b", "complete")
+    result = run("run", "replay", "export", identity, "--format", "json", "-b", "complete")
     file.write_text(result.stdout, encoding="utf-8")
     walk = run("--url", "http://127.0.0.1:9", "replay", "import", str(file), stdin="c\n")
     assert walk.exit_code == 0, walk.output
@@ -164,7 +169,7 @@ def test_an_export_is_written_and_stepped_through_without_a_node(
 
 
 def test_a_session_on_standard_input_is_printed_in_full(run: Run, tmp_path: Path) -> None:
-    result = run("replay", "import", "-", stdin=Path(exported(tmp_path)).read_text())
+    result = run("run", "replay", "import", "-", stdin=Path(exported(tmp_path)).read_text())
     assert result.exit_code == 0
     assert "step 11/11" in result.stdout
     assert SECRET not in result.stdout
@@ -172,15 +177,15 @@ def test_a_session_on_standard_input_is_printed_in_full(run: Run, tmp_path: Path
 
 def test_an_invalid_import_is_rejected_with_the_error_location(run: Run, tmp_path: Path) -> None:
     file = exported(tmp_path, cursor=-1, breakpoints=["step.knd"])
-    result = run("replay", "import", file)
+    result = run("run", "replay", "import", file)
     assert result.exit_code == 2
     assert "breakpoints[0]: at character 6" in result.output
     assert "cursor" in result.output
-    assert run("replay", "import", str(tmp_path / "none.json")).exit_code == 2
-    assert run("replay", "import", "-", stdin="{").exit_code == 2
-    assert run("replay", "import", exported(tmp_path), "-b", "1 <").exit_code == 2
+    assert run("run", "replay", "import", str(tmp_path / "none.json")).exit_code == 2
+    assert run("run", "replay", "import", "-", stdin="{").exit_code == 2
+    assert run("run", "replay", "import", exported(tmp_path), "-b", "1 <").exit_code == 2
 
 
 def test_an_unknown_run_fails(run: Run) -> None:
-    assert run("replay", "step", "exe_none", stdin="").exit_code == 1
-    assert run("replay", "export", "exe_none", "--format", "json").exit_code == 1
+    assert run("run", "replay", "step", "exe_none", stdin="").exit_code == 1
+    assert run("run", "replay", "export", "exe_none", "--format", "json").exit_code == 1

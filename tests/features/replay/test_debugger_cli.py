@@ -112,11 +112,11 @@ def test_steps_map_to_the_matching_lines_of_the_job_document() -> None:
 
 
 def test_the_vs_code_extension_launches_the_debug_command(run: Run, tmp_path: Path) -> None:
-    result = run("debug", "--vscode", str(tmp_path))
+    result = run("run", "debug", "--vscode", str(tmp_path))
     assert result.stdout == f"code --install-extension {tmp_path / 'chronos.vsix'}\n"
     with zipfile.ZipFile(tmp_path / "chronos.vsix") as packed:
         declared = json.loads(packed.read("extension/package.json"))
     (debugger,) = declared["contributes"]["debuggers"]
     assert debugger["type"] == "chronos"
     assert debugger["runtimeArgs"][-1] == "debug"
-    assert run("debug", "--vscode", str(tmp_path / "no" / "where.vsix")).exit_code == 1
+    assert run("run", "debug", "--vscode", str(tmp_path / "no" / "where.vsix")).exit_code == 1

@@ -162,7 +162,17 @@ def test_unknown_runs_and_invalid_requests_are_rejected(editor: Editor) -> None:
 
 
 def test_the_port_accepts_editors_and_rejects_http_requests(node: Node) -> None:
-    command = [sys.executable, "-m", "app.cli.main", "--url", node.url, "debug", "--port", "0"]
+    command = [
+        sys.executable,
+        "-m",
+        "app.cli.main",
+        "--url",
+        node.url,
+        "run",
+        "debug",
+        "--port",
+        "0",
+    ]
     server = subprocess.Popen(command, cwd=ROOT, stderr=subprocess.PIPE, text=True)
     try:
         assert server.stderr is not None

@@ -15,18 +15,22 @@ def test_a_vault_is_created_updated_and_tested(run: Run, served_api_node: ApiNod
     clouds = Clouds()
     try:
         options = ("--provider", "kubernetes", "--url", clouds.url, "--namespace", "etl")
-        created = run("vault", "set", "k8s", *options, "--password", stdin=f"{clouds.token()}\n")
+        created = run(
+            "config", "vault", "set", "k8s", *options, "--password", stdin=f"{clouds.token()}\n"
+        )
         assert created.output == "k8s saved; try it: chronosctl config vault test k8s\n"
-        assert run("vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
+        assert (
+            run("config", "vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
+        )
         vault = open_vault(served_api_node.store.view, served_api_node.keyring, "k8s")
         assert (vault.namespaces, vault.keep_us) == ((), 0)
         assert vault.access.password in clouds.tokens
-        assert "login succeeded" in run("vault", "test").output
-        assert clouds.url in run("vault", "list").output
+        assert "login succeeded" in run("config", "vault", "test").output
+        assert clouds.url in run("config", "vault", "list").output
         clouds.expire()
-        refused = run("vault", "test", "k8s")
+        refused = run("config", "vault", "test", "k8s")
         assert refused.exit_code == 1
         assert "the login is refused: Unauthorized" in refused.output
     finally:
         clouds.stop()
-    assert run("vault", "delete", "k8s").exit_code == 0
+    assert run("config", "vault", "delete", "k8s").exit_code == 0

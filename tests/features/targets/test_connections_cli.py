@@ -1,4 +1,4 @@
-"""Tests for `chronosctl connection` and other CLI support for non-HTTP protocols."""
+"""Tests for `chronosctl config connection` and other CLI support for non-HTTP protocols."""
 
 from __future__ import annotations
 
@@ -21,23 +21,25 @@ def test_a_connection_is_created_updated_tested_and_used_by_a_job(
     certificate, key = Authority(tmp_path).issue("client")
     url = f"nats://127.0.0.1:{free_ports(1)[0]}"
     files = ("--certificate", str(certificate), "--private-key", str(key))
-    created = run("connection", "set", "mq", "--url", url, "--password", *files, stdin="s3cret\n")
+    created = run(
+        "config", "connection", "set", "mq", "--url", url, "--password", *files, stdin="s3cret\n"
+    )
     assert created.output.startswith("default/mq saved")
-    assert run("connection", "set", "mq", "--username", "ann").exit_code == 0
+    assert run("config", "connection", "set", "mq", "--username", "ann").exit_code == 0
     server = open_connection(served_api_node.store.view, served_api_node.keyring, "default/mq")
     assert (server.url, server.username, server.password) == (url, "ann", "s3cret")
     assert server.private_key == key.read_text()
-    listed = run("connection", "list").output
+    listed = run("config", "connection", "list").output
     assert "ann" in listed
-    assert "s3cret" not in listed + run("connection", "show", "mq").output
-    tried = run("connection", "test", "mq")
+    assert "s3cret" not in listed + run("config", "connection", "show", "mq").output
+    tried = run("config", "connection", "test", "mq")
     assert tried.exit_code == 1
     assert "default/mq does not work from chronos-1: could not connect" in tried.stderr
 
     file = tmp_path / "job.yaml"
     file.write_text(JOB)
     assert run("job", "create", "-f", str(file)).exit_code == 0
-    assert run("connection", "delete", "mq").exit_code == 1
+    assert run("config", "connection", "delete", "mq").exit_code == 1
     assert "+" in run("job", "set", "default/a", "dispatch.nats.body=42").output
     assert "body: '42'" in run("job", "get", "default/a").output
 
@@ -47,7 +49,7 @@ def test_a_crontab_is_imported_to_run_over_an_ssh_connection(run: Run, tmp_path:
     unknown = run(*over, stdin="0 1 * * * date\n")
     assert (unknown.exit_code, "not the name of an SSH connection" in unknown.stderr) == (2, True)
     key = "256 SHA256:" + "a" * 43 + " root@db1 (ED25519)"
-    command = ("connection", "set", "db1", "--url", "ssh://db1", "--host-keys", key)
+    command = ("config", "connection", "set", "db1", "--url", "ssh://db1", "--host-keys", key)
     assert "needs username" in run(*command).stderr
     assert run(*command, "--username", "ann").exit_code == 0
     assert run(*over, stdin="0 1 * * * date\n").exit_code == 0
@@ -72,17 +74,19 @@ def test_each_field_of_a_connection_is_an_option(
         part for name, value in fields.items() for part in (f"--{name}".replace("_", "-"), value)
     ]
     files = ("--ca", str(authority.file), "--descriptors", str(tmp_path / "api.pb"))
-    created = run("connection", "set", "billing", *options, "--password", *files, stdin="s3cret\n")
+    created = run(
+        "config", "connection", "set", "billing", *options, "--password", *files, stdin="s3cret\n"
+    )
     assert created.exit_code == 0, created.stderr
     server = open_connection(served_api_node.store.view, served_api_node.keyring, "default/billing")
     assert fields == {name: getattr(server, name) for name in fields}
     assert (server.password, server.descriptors) == ("s3cret", "CgD/")
     assert server.ca == authority.file.read_text()
 
-    assert run("connection", "set", "billing", "--ca", "", "--scope", "").exit_code == 0
+    assert run("config", "connection", "set", "billing", "--ca", "", "--scope", "").exit_code == 0
     server = open_connection(served_api_node.store.view, served_api_node.keyring, "default/billing")
     assert (server.ca, server.scope, server.tenant) == ("", "", "t1")
-    refused = run("connection", "set", "billing", "--auth", "oath")
+    refused = run("config", "connection", "set", "billing", "--auth", "oath")
     assert refused.exit_code == 1
     assert "auth: is not an allowed value (did you mean oauth2?)" in refused.stderr
 

@@ -11,7 +11,7 @@ from engine.state.messages.jobs import CreateJobs
 from tests.kit.api_node import scratch_api_node
 from tests.kit.jobs import new_job
 
-TRACES = {"endpoint": "http://127.0.0.1:9", "link": "http://t/{trace_id}", "successes": 0.0}
+TRACES = {"endpoint": "http://127.0.0.1:9", "link": "http://t/{trace_id}", "sample_ratio": 0.0}
 
 
 async def test_a_run_has_a_trace_url_only_if_its_trace_was_sampled(tmp_path: Path) -> None:

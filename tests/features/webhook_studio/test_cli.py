@@ -1,4 +1,4 @@
-"""Tests for `chronosctl studio`: request bins, captures and local forwarding."""
+"""Tests for `chronosctl event studio`: request bins, captures and local forwarding."""
 
 from __future__ import annotations
 
@@ -23,33 +23,33 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_captures_are_shown_diagnosed_and_converted(run: Run) -> None:
-    address = run("studio", "new", "hooks", "--status", "202").output.strip()
+    address = run("event", "studio", "new", "hooks", "--status", "202").output.strip()
     headers = {"X-Hub-Signature-256": "sha256=00", "X-Api-Key": "k"}
     assert httpx.post(f"{address}/a", json={"b": 1}, headers=headers).status_code == 202
-    assert "/a" in run("studio", "captures", "hooks").output
-    assert "***" in run("studio", "capture", "hooks").output
-    assert "X-Api-Key: k" in run("studio", "capture", "hooks", "--reveal").output
-    output = run("studio", "diagnose", "hooks", "--secret", "s").output
+    assert "/a" in run("event", "studio", "captures", "hooks").output
+    assert "***" in run("event", "studio", "capture", "hooks").output
+    assert "X-Api-Key: k" in run("event", "studio", "capture", "hooks", "--reveal").output
+    output = run("event", "studio", "diagnose", "hooks", "--secret", "s").output
     assert "has no valid GitHub signature" in output
     assert "another secret" in output
-    job = run("studio", "turn", "hooks", "job", "--url", "http://127.0.0.1:9/")
+    job = run("event", "studio", "convert", "hooks", "job", "--url", "http://127.0.0.1:9/")
     assert run("job", "create", "-f", "-", stdin=job.stdout).exit_code == 0
-    assert run("studio", "job", "hooks", "default/hooks").exit_code == 0
-    (newest, first) = json.loads(run("studio", "captures", "hooks", "-o", "json").output)[
+    assert run("event", "studio", "job", "hooks", "default/hooks").exit_code == 0
+    (newest, first) = json.loads(run("event", "studio", "captures", "hooks", "-o", "json").output)[
         "captures"
     ]
-    assert "headers.x-chronos-job" in run("studio", "compare", "hooks", first["id"]).output
+    assert "headers.x-chronos-job" in run("event", "studio", "compare", "hooks", first["id"]).output
     assert newest["client"] == "anonymous"
-    sent = run("studio", "send", "hooks", address, "-X", "PUT", "-H", "X-Api-Key:")
+    sent = run("event", "studio", "send", "hooks", address, "-X", "PUT", "-H", "X-Api-Key:")
     assert sent.output.startswith("202 in ")
-    assert run("studio", "try", address, "-X", "POST").output.startswith("202 in ")
+    assert run("event", "studio", "try", address, "-X", "POST").output.startswith("202 in ")
     httpx.post(address, content=b"\x1b[2J", headers={"X-A": b"\xc2\x9b2J"})
-    output = run("studio", "capture", "hooks").output
+    output = run("event", "studio", "capture", "hooks").output
     assert "X-A: \ufffd2J" in output
     assert "4 bytes of binary data" in output
-    assert run("studio", "renew", "hooks").output.strip() != address
-    assert run("studio", "clear", "hooks").exit_code == 0
-    assert "(none)" in run("studio", "captures", "hooks").output
+    assert run("event", "studio", "renew", "hooks").output.strip() != address
+    assert run("event", "studio", "clear", "hooks").exit_code == 0
+    assert "(none)" in run("event", "studio", "captures", "hooks").output
 
 
 class LocalServer(HTTPServer):
@@ -62,7 +62,7 @@ class LocalServer(HTTPServer):
 def test_listen_forwards_new_captures_and_those_missed_while_stopped(
     run: Run, served: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    address = run("studio", "new", "hooks").output.strip()
+    address = run("event", "studio", "new", "hooks").output.strip()
 
     class Handler(BaseHTTPRequestHandler):
         server: LocalServer
@@ -96,13 +96,13 @@ def test_listen_forwards_new_captures_and_those_missed_while_stopped(
             return page if page["captures"] or "after" not in kwargs else stop_when_idle()
 
         monkeypatch.setattr(Bins, "list_captures", once)
-        run("studio", "listen", "hooks", "--forward", forward_url)
+        run("event", "studio", "listen", "hooks", "--forward", forward_url)
         assert local.heard == []
         httpx.post(f"{address}/a?x=%20", content=b"\x00\xff", headers=twice)
         httpx.post(address, content=b"2")
-        run("studio", "listen", "hooks", "--forward", forward_url)
+        run("event", "studio", "listen", "hooks", "--forward", forward_url)
         assert local.heard == [("/app/a?x=%20", "1,2", b"\x00\xff"), ("/app", "", b"2")]
-        run("studio", "listen", "hooks", "--forward", forward_url, "--all")
+        run("event", "studio", "listen", "hooks", "--forward", forward_url, "--all")
         assert [path for path, _, _ in local.heard[2:]] == ["/app/before", "/app/a?x=%20", "/app"]
     finally:
         local.shutdown()
@@ -111,7 +111,7 @@ def test_listen_forwards_new_captures_and_those_missed_while_stopped(
 
 
 def test_listen_reconnects_while_the_node_restarts(run, monkeypatch):
-    run("studio", "new", "restarted")
+    run("event", "studio", "new", "restarted")
     errors = [
         ApiError("NO_LEADER", "this node is shutting down", [], 503),
         Unreachable("http://127.0.0.1:9", "connection refused"),
@@ -128,6 +128,6 @@ def test_listen_reconnects_while_the_node_restarts(run, monkeypatch):
     monkeypatch.setattr(Bins, "list_captures", restarting)
     monkeypatch.setattr(studio, "WAIT", "10ms")
     monkeypatch.setattr(studio, "RETRY_DELAY_S", 0)
-    result = run("studio", "listen", "restarted", "--forward", "http://127.0.0.1:9")
+    result = run("event", "studio", "listen", "restarted", "--forward", "http://127.0.0.1:9")
     assert (result.exit_code, errors) == (1, [])
     assert (result.stderr.count("reconnecting"), result.stderr.count("reconnected")) == (1, 1)

@@ -1,4 +1,4 @@
-"""Tests for the `chronos worker` process and `chronosctl worker` with a real server."""
+"""Tests for the `chronos worker` process and `chronosctl cluster worker` with a real server."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def test_no_run_is_lost_when_workers_are_killed(
     assert {execution["status"] for execution in executions if execution} == {"success"}
     executed = (tmp_path / "seen").read_text().split()
     assert set(executed) == set(runs), "each ran at least once"
-    output = run("worker", "list").output
+    output = run("cluster", "worker", "list").output
     assert "pool=test" in output
     assert "0 of 32" in output
 

@@ -57,8 +57,8 @@ def test_a_workflow_is_applied_run_restarted_and_approved(
         (broke, "failed"),
     ]
     assert f"resumed as {restarted}: success" in run("workflow", "status", "nightly", broke).output
-    assert "--force" in run("workflow", "restart", "nightly", broke).output
-    assert "pending" in run("workflow", "restart", "nightly", broke, "--force").output
+    assert "--force" in run("workflow", "resume", "nightly", broke).output
+    assert "pending" in run("workflow", "resume", "nightly", broke, "--force").output
     for action in ("skip", "mark-done"):
         leader.finish()
         marked = run("workflow", action, "nightly", broke, "publish", "--note", "sent", "--force")
