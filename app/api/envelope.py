@@ -7,8 +7,6 @@ it in `/openapi.json`. Response models are typed dictionaries, so they cost noth
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import cache
 from typing import (
     Annotated,
     Any,
@@ -17,8 +15,6 @@ from typing import (
     Literal,
     NotRequired,
     TypeVar,
-    get_args,
-    get_type_hints,
 )
 
 from pydantic import BaseModel, ConfigDict, Field, with_config
@@ -42,7 +38,7 @@ class ApiModel(BaseModel):
 
 def _describe_response_fields(schema: dict[str, Any], model: type) -> None:
     """Add the docstrings of a response model's fields to its JSON Schema."""
-    docstrings = _with_both_names(field_docstrings(model), RENAMED_FIELDS.get(model, {}))
+    docstrings = field_docstrings(model)
     for name, field in schema["properties"].items():
         if docstrings.get(name):
             field.setdefault("description", docstrings[name])
@@ -54,69 +50,6 @@ class ResponseModel(TypedDict):
 
     A docstring below a field becomes its description in the OpenAPI document.
     """
-
-
-RENAMED_FIELDS: Final[dict[Any, dict[str, str]]] = {}
-"""The models that `renamed` decorates, each with its fields' standard names by former name."""
-
-
-def renamed(**names: str) -> Callable[[type[D]], type[D]]:
-    """Declare that required fields of a response model were renamed, as `former="standard"`.
-
-    The model and its handlers use either name. The public API returns both, and OpenAPI marks the
-    former one as deprecated. Clients that may call an older node must read the former one.
-
-    A model that contains or extends a decorated model needs `@renamed()` too. Routes therefore do
-    not have to search their models, and other responses are not affected.
-    """
-
-    def declare(model: Any) -> Any:
-        RENAMED_FIELDS[model] = RENAMED_FIELDS.get(model.__orig_bases__[0], {}) | names
-        if names:
-            fields = get_type_hints(model, include_extras=True)
-            types = get_type_hints(model)
-            model.__annotations__ = both = _with_both_names(fields, names)
-            model.__annotate__ = lambda _format: both  # subclasses read this since Python 3.14
-            model.__required_keys__ |= {*names, *names.values()}
-            for former, standard in names.items():
-                notice = Field(deprecated=True, description=f"Former name of `{standard}`.")
-                field_type = types.get(former) or types[standard]
-                both[former] = Annotated[field_type, notice]
-        return model
-
-    return declare
-
-
-def add_field_names(model: Any, data: Any) -> Any:
-    """Return the JSON data of a `renamed` model, or a list of it, with both names of each field."""
-    if isinstance(data, list):
-        return [add_field_names(model, item) for item in data]
-    if not isinstance(data, dict):
-        return data
-    parts = {key: add_field_names(part, data[key]) for key, part in _parts(model) if key in data}
-    return _with_both_names(data | parts, RENAMED_FIELDS[model])
-
-
-@cache
-def _parts(model: Any) -> list[tuple[str, Any]]:
-    """Return the fields that hold a `renamed` model, directly or in a list, with that model."""
-    fields = get_type_hints(model).items()
-    return [
-        (key, part)
-        for key, hint in fields
-        for part in (hint, *get_args(hint))
-        if part in RENAMED_FIELDS
-    ]
-
-
-def _with_both_names(fields: dict[str, Any], names: dict[str, str]) -> dict[str, Any]:
-    """Put each renamed field's value under its standard name, followed by its former name."""
-    pairs = {
-        name: (standard, former)
-        for former, standard in names.items()
-        for name in (former, standard)
-    }
-    return {name: value for key, value in fields.items() for name in pairs.get(key, (key,))}
 
 
 class JobIdentity(ResponseModel):

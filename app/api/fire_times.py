@@ -121,9 +121,11 @@ def why_document(explanation: FireTimeExplanation) -> Document:
         **({"reason_code": explanation.reason.public_code} if explanation.reason else {}),
         "verdict": explanation.verdict.value,
         "outcome": explanation.outcome,
-        "words": explanation.summary,
+        "summary": explanation.summary,
         "execution_id": explanation.execution_id,
-        "facts": [{"at": rfc3339(fact.at_us), "words": fact.summary} for fact in explanation.facts],
+        "facts": [
+            {"at": rfc3339(fact.at_us), "summary": fact.summary} for fact in explanation.facts
+        ],
         "before": rfc3339(explanation.before_us),
         "after": rfc3339(explanation.after_us),
     }

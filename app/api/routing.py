@@ -6,15 +6,13 @@ Every route under `/api/v1` uses them, so nothing that a caller sends is silentl
 from __future__ import annotations
 
 import difflib
-import json
 from collections.abc import Callable, Collection, Coroutine, Iterator
 from contextlib import AsyncExitStack
-from functools import cached_property, partial
+from functools import partial
 from typing import Any, Final, NamedTuple, TypeVar, cast, get_args, get_origin, get_type_hints
 
 from fastapi import APIRouter
 from fastapi.dependencies.models import Dependant
-from fastapi.dependencies.utils import get_typed_return_annotation
 from fastapi.routing import APIRoute
 from starlette.convertors import Convertor, register_url_convertor
 from starlette.requests import Request
@@ -22,9 +20,9 @@ from starlette.responses import Response
 
 from app.api.body import may_be_large, refuse_body
 from app.api.deps import actor_of, node_services, services_of
-from app.api.envelope import RENAMED_FIELDS, Envelope, add_field_names, documents
+from app.api.envelope import Envelope, documents
 from app.api.middleware.paths import JOB_NAME_SEPARATOR, redacted_path
-from app.api.problems import Refusal, Reply, encode
+from app.api.problems import Refusal, Reply
 from app.auth.audit_events import AccessEvent
 from app.writes.refused import Refused, forbidden
 from engine.core.errors import InvalidDocument, Problem
@@ -222,12 +220,6 @@ class ApiRoute(GuardedRoute):
         """Whether this route writes to the Raft log."""
         return "idempotency-key" in _headers(self.dependant)
 
-    @cached_property
-    def _renamed_model(self) -> Any:
-        """The model of this route's response if it has renamed fields, or else None."""
-        models = get_args(get_typed_return_annotation(self.endpoint))
-        return next((model for model in models if model in RENAMED_FIELDS), None)
-
     def get_route_handler(self) -> Handler:
         """Wrap the route handler with checks for unknown parameters and unexpected bodies."""
         handle = super().get_route_handler()
@@ -240,13 +232,7 @@ class ApiRoute(GuardedRoute):
             _reject_unknown_parameters(request, accepted, lists)
             if not takes_body:
                 await refuse_body(request)
-            response = await handle(request)
-            if self._renamed_model and response.body:  # a 304 response has no body
-                envelope = json.loads(bytes(response.body))
-                envelope["data"] = add_field_names(self._renamed_model, envelope["data"])
-                response.body = encode(envelope)
-                response.headers["Content-Length"] = str(len(response.body))
-            return response
+            return await handle(request)
 
         return answer
 

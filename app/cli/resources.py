@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated, Any
 
 import typer
 
@@ -29,8 +29,6 @@ Refs = Annotated[
     list[str],
     typer.Argument(help="The resources, by name or as namespace/name.", callback=names_resource),
 ]
-_DUPLICATE_FIELDS: Final = ("error", "applied", "applied_at", "resources")
-"""Status fields that tables show only under their former names, which every release returns."""
 
 
 def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> typer.Typer:
@@ -130,8 +128,7 @@ def add_status(
         with connected(context) as client:
             if not name:
                 states = client.request("GET", f"/api/v1/{plural}/-/status")[plural]
-                show(states, output, rows(states, columns, whole=["fault"]))
+                show(states, output, rows(states, columns, whole=["error"]))
                 return
             state = client.request("GET", f"/api/v1/{plural}/{name}/-/status")
-        shown = {key: value for key, value in state.items() if key not in _DUPLICATE_FIELDS}
-        show(state, output, lines(shown))
+        show(state, output, lines(state))

@@ -55,7 +55,7 @@ def describe(
             "oldest": rfc3339(history.writer.oldest_us),
             "retention": list(describe_retention(history.retention)),
             "backfilling": backfilling,
-            "fault": history.writer.write_error,
+            "error": history.writer.write_error,
         },
     }
 

@@ -71,10 +71,10 @@ def _backup_card(
     name = status["backup"]
     title = f"{plain(name)} &nbsp; {BADGES[status['state']]}"
     with section(title, plain(_describe_schedule(spec)), key=f"backup_{name}"):
-        location_error(console, name, status["fault"], console.client.backups.take_over)
+        location_error(console, name, status["error"], console.client.backups.take_over)
         recovery_key_notice(console, name, has_key=status["has_recovery_key"])
         if status["since"]:
-            start = "Before this error, you could" if status["fault"] else "You can"
+            start = "Before this error, you could" if status["error"] else "You can"
             st.markdown(
                 f"{start} restore any time from **{clock(status['since'], console.zone)}** to "
                 f"**{clock(status['through'], console.zone)}**. The backup takes "

@@ -188,9 +188,9 @@ def _live(console: Console) -> None:
             "in the order of their scheduled times.",
             icon=":material/hourglass_top:",
         )
-    if history["fault"]:
+    if history["error"]:
         st.error(
-            f"**This node's history is not being written.** {plain(history['fault'])}  "
+            f"**This node's history is not being written.** {plain(history['error'])}  "
             "\nJobs keep running, and nothing is lost: the history catches up once the "
             "disk accepts writes again.",
             icon=":material/database_off:",
@@ -230,7 +230,7 @@ def _health(status: types.ClusterStatus) -> tuple[str, str]:
         return f"{lost} of {nodes} cannot be reached.", leader
     if status.get("held"):
         return "This node is on standby, and runs no jobs.", leader
-    if status.get("alarms") or status.get("planning_faults") or status["history"]["fault"]:
+    if status.get("alarms") or status.get("planning_faults") or status["history"]["error"]:
         return "The cluster needs attention.", leader
     return "The cluster is healthy.", leader
 
@@ -249,7 +249,7 @@ def _storage(status: types.ClusterStatus, zone: str) -> Iterator[Element]:
         "Run history",
         size,
         parts.toned(lag, "warn" if is_behind else "muted"),
-        tone="warn" if is_behind or history["fault"] else "good",
+        tone="warn" if is_behind or history["error"] else "good",
     )
     if retention := history.get("retention"):
         yield parts.line("Retention", ", ".join(retention), tone="muted")

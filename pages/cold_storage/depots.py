@@ -61,7 +61,7 @@ def render(console: Console) -> None:
     ]
     depot = select_status(console, "depot", depots, columns, STATES, labels=LABELS, noun="location")
     with section(plain(depot["depot"]), "", key="depot"):
-        location_error(console, depot["depot"], depot["fault"], console.client.depots.take_over)
+        location_error(console, depot["depot"], depot["error"], console.client.depots.take_over)
         if depot["last_day"]:
             st.caption("You can query these attempts with SQL, filtering by day:")
             day = f"d = DATE '{depot['last_day']}'"

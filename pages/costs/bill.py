@@ -47,7 +47,7 @@ def compare_bill(console: Console) -> None:
             until=charge.until.isoformat(),
         )
         st.markdown(
-            f"{charge.since:%Y-%m-%d} to {charge.until:%Y-%m-%d}: {plain(calibration['words'])}."
+            f"{charge.since:%Y-%m-%d} to {charge.until:%Y-%m-%d}: {plain(calibration['summary'])}."
         )
         discount = calibration["suggested_discount"]
         if discount is None or not console.may("rate:update"):

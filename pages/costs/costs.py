@@ -184,10 +184,10 @@ def _change_reasons(console: Console, period: str, summary: types.CostSummary) -
                 if reason["job_id"]:
                     st.markdown(f"**{amount}**", width="content")
                     console.link(plain(_name(reason)), "job", id=reason["job_id"])
-                    st.markdown(plain(reason["words"]))
+                    st.markdown(plain(reason["summary"]))
                 else:
                     st.markdown(
-                        f"**{amount}** &nbsp; {plain(_name(reason))}: {plain(reason['words'])}"
+                        f"**{amount}** &nbsp; {plain(_name(reason))}: {plain(reason['summary'])}"
                     )
         if other_count := causes["others"]["count"]:
             other_change = dollars(causes["others"]["change"], signed=True)
@@ -297,7 +297,7 @@ def _budgets(console: Console) -> None:
                 STATE_LABELS.get(budget["state"], budget["state"]), STATES[budget["state"]]
             )
             st.markdown(
-                f"**{plain(budget['name'])}** &nbsp; {state} &nbsp; {plain(budget['words'])}"
+                f"**{plain(budget['name'])}** &nbsp; {state} &nbsp; {plain(budget['summary'])}"
             )
         with st.container(horizontal=True, vertical_alignment="center"):
             new_resource_button(console, "budget", "New budget")
@@ -315,7 +315,7 @@ def _savings(console: Console) -> None:
         for saving in savings:
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.markdown(
-                    f"**{plain(dollars(saving['saves']))}** &nbsp; {plain(saving['words'])}"
+                    f"**{plain(dollars(saving['saves']))}** &nbsp; {plain(saving['summary'])}"
                 )
                 console.link(plain(f"See {_name(saving)}"), "job", id=saving["job_id"])
             st.caption(plain(saving["tested"]))

@@ -106,9 +106,9 @@ def _plan(console: Console, name: str) -> None:
     with section("Preview", f"what pushing {plain(name)} would change", key="baseline_plan"):
         for cluster_plan in plan["clusters"]:
             changes = [
-                f"{change['result']} {change['thing']}" for change in cluster_plan["changes"]
+                f"{change['result']} {change['resource']}" for change in cluster_plan["changes"]
             ]
-            summary = cluster_plan["fault"] or ", ".join(changes) or "no changes"
+            summary = cluster_plan["error"] or ", ".join(changes) or "no changes"
             badge = (
                 status_badge("refused", "red")
                 if cluster_plan.get("refused")
@@ -116,7 +116,7 @@ def _plan(console: Console, name: str) -> None:
             )
             cluster = plain(cluster_plan["cluster"])
             st.markdown(
-                f"- **{cluster}**: {badge if cluster_plan['fault'] else ''} {plain(summary)}"
+                f"- **{cluster}**: {badge if cluster_plan['error'] else ''} {plain(summary)}"
             )
         if console.may("baseline:update"):
             effect = "This version will be enforced on these clusters until the next push."

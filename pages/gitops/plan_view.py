@@ -22,7 +22,7 @@ LISTED: Final = 100
 def show_plan(plan: types.RepositoryPlan, key: str) -> None:
     """Show a plan's summary, errors, warnings and changes."""
     st.markdown(f"Commit `{plan['commit'][:SHORT]}`: {plain(plan['summary'])}")
-    for error in plan["faults"]:
+    for error in plan["errors"]:
         st.markdown(f":red[{plain(error)}]")
     for warning in plan["warnings"]:
         st.markdown(f":orange[{plain(warning)}]")
@@ -36,7 +36,7 @@ def _changes(changes: Sequence[types.PlannedChange], key: str) -> None:
         "change": [
             badge(change["result"], RESULTS.get(change["result"], "gray")) for change in changes
         ],
-        "resource": [change["thing"] for change in changes],
+        "resource": [change["resource"] for change in changes],
         "file": [change["path"] for change in changes],
         "fields": [", ".join(change["fields"]) for change in changes],
         "effect": [change["effect"] for change in changes],

@@ -66,8 +66,8 @@ def render(console: Console) -> None:
         ),
         Column(
             "Resources",
-            itemgetter("things"),
-            order=itemgetter("things"),
+            itemgetter("resources"),
+            order=itemgetter("resources"),
             style="number",
             is_minor=True,
         ),
@@ -95,8 +95,8 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
         )
 
     with section(plain(name), "", key="repository"):
-        if status["fault"]:
-            st.markdown(f":red[{plain(status['fault'])}]")
+        if status["error"]:
+            st.markdown(f":red[{plain(status['error'])}]")
         if removing := status["removing"]:
             st.markdown(
                 f"Commit `{status['tried'][:SHORT]}` removes "
@@ -118,7 +118,7 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
             st.caption("The first sync has not finished yet.")
         elif status["state"] == "off":
             st.caption("Syncing is disabled for this repository.")
-        elif not (removing or changed or status["fault"]):
+        elif not (removing or changed or status["error"]):
             st.caption("The cluster is in sync with the repository.")
         if st.button("Sync now", icon=":material/sync:", key=subject_key("sync_now", name)):
             sync()
@@ -140,7 +140,7 @@ def _plan(console: Console, name: str) -> None:
     if plan is None or planned != name:
         return
     show_plan(plan, "repository_plan")
-    if branch and plan["changes"] and not plan["faults"]:
+    if branch and plan["changes"] and not plan["errors"]:
         with st.container(horizontal=True):
             for label, merge in (("Open a pull request", False), ("Merge", True)):
                 effect = f"{plain(branch)} will be merged, and the cluster will apply this plan."
@@ -172,9 +172,9 @@ def _promote(console: Console, name: str, branch: str, commit: str, *, merge: bo
 def _edits(drifted: types.Drifted) -> Iterator[str]:
     """Yield lines that describe a drifted resource: each changed field and who set it."""
     yield (
-        f"{drifted['thing']} by {drifted['by']}"
+        f"{drifted['resource']} by {drifted['by']}"
         if drifted["by"]
-        else f"{drifted['thing']} was deleted"
+        else f"{drifted['resource']} was deleted"
     )
     for edit in drifted.get("fields", ()):
         yield f"  {edit['field']}: {edit['here']!r} by {edit['by']}, {edit['git']!r} in Git"

@@ -40,7 +40,7 @@ def repository_form(form: ResourceForm) -> None:
         _test(form, document)
     tested, plan = st.session_state.get(_TESTED, (None, None))
     if tested == (form.draft.identity, document):
-        if plan["faults"]:
+        if plan["errors"]:
             st.warning("Connected, but the sync would fail.", icon=":material/warning:")
         else:
             st.success("Connected. Nothing has been saved yet.", icon=":material/check:")

@@ -44,7 +44,7 @@ def canary_card(console: Console, job: types.Job) -> None:
             st.markdown(f"`{trial['old_schedule']}` → `{trial['new_schedule']}`")
         else:
             _versions_table(before, new)
-        st.markdown(plain(canary["words"]))
+        st.markdown(plain(canary["summary"]))
         if console.may("job:update", job["namespace"]):
             _action_buttons(console, job["id"], canary, key)
 

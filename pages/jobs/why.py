@@ -42,12 +42,14 @@ def why(console: Console, job: types.Job) -> None:
     explanation = console.client.jobs.explain(job["id"], at=selected_time or None)
     color, label = BADGES[explanation["verdict"]]
     st.markdown(f"**{clock(explanation['at'], zone)}** {status_badge(label, color)}")
-    st.markdown(plain(localize_timestamps(explanation["words"], zone)))
+    st.markdown(plain(localize_timestamps(explanation["summary"], zone)))
     if explanation["execution_id"] and explanation["verdict"] in ("ran", "open"):
         console.link("Open run", "execution", id=explanation["execution_id"])
     link_reason(console, explanation.get("reason_code", ""), job["id"])
     for fact in explanation["facts"]:
-        st.caption(f"{clock(fact['at'], zone)} · {plain(localize_timestamps(fact['words'], zone))}")
+        st.caption(
+            f"{clock(fact['at'], zone)} · {plain(localize_timestamps(fact['summary'], zone))}"
+        )
     with st.container(horizontal=True):
         for label, fire in (("Before", explanation["before"]), ("After", explanation["after"])):
             if fire:

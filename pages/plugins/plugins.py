@@ -41,8 +41,8 @@ def render(console: Console) -> None:
             with st.popover("Add a plugin", icon=":material/upload:"):
                 _upload(console)
         more_menu({"Refresh": st.rerun}, key="plugins")
-    if data["lacking"]:
-        st.warning(f"Plugins cannot run on this node: {plain(data['lacking'])}")
+    if data["unavailable_reason"]:
+        st.warning(f"Plugins cannot run on this node: {plain(data['unavailable_reason'])}")
     if data["plugins"]:
         _plugins(console, data["plugins"])
     else:
@@ -113,9 +113,9 @@ def _plugin_details(console: Console, plugin: types.PluginState) -> None:
     if plugin["rests_until"]:
         until = clock(plugin["rests_until"], console.zone)
         st.warning(f"The plugin failed too often, and is not called until {until}.")
-    if plugin["fault"]:
-        error_time = clock(plugin["fault_at"], console.zone)
-        st.markdown(f":red[{plain(plugin['fault'])}]  \nlatest error, at {error_time}")
+    if plugin["error"]:
+        error_time = clock(plugin["error_at"], console.zone)
+        st.markdown(f":red[{plain(plugin['error'])}]  \nlatest error, at {error_time}")
     if plugin["calls"]:
         costs: list[Any] = [*plugin["calls"].values()]
         values = {"when": [HOOKS.get(hook, hook) for hook in plugin["calls"]]}

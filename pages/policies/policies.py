@@ -239,7 +239,7 @@ def _show_preview(console: Console, preview: types.PolicyPreview, *, of_jobs: bo
     icon, color = (
         (":material/block:", "orange") if preview["denied"] else (":material/check:", "green")
     )
-    summary = preview["words"]
+    summary = preview["summary"]
     st.markdown(f":{color}[{icon} {plain(summary[:1].upper() + summary[1:])}]")
     for advice in preview["advice"]:
         message = _ADVICE[advice["says"]].format(

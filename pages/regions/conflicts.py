@@ -36,7 +36,7 @@ def render(console: Console) -> None:
     response = console.client.regions.conflicts(limit=SHOWN)
     with header("Regions", f"concurrent edits in different regions · {console.times}"):
         more_menu({"Refresh": st.rerun}, key="conflicts")
-    _sync_errors(response["faults"])
+    _sync_errors(response["errors"])
     conflicts = response["conflicts"]
     if not conflicts:
         empty_state(
@@ -73,7 +73,7 @@ def _sync_errors(errors: Mapping[str, str]) -> None:
 
 
 def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
-    kind, namespace, name = conflict["thing"].split("/", 2)
+    kind, namespace, name = conflict["resource"].split("/", 2)
     ref = f"{namespace}/{name}" if namespace else name
     edit = f"edit in {conflict['region']}"
     with section(plain(f"{kind} {ref}"), "", key="conflict"):

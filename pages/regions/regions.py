@@ -152,7 +152,7 @@ def _status_text(console: Console, region: types.RegionStatus) -> str:
     """Describe what happened to a region and its jobs."""
     parts, state = [], _state(region)
     if state == "away":
-        last_seen = region["heard_at"]
+        last_seen = region["last_seen"]
         parts.append(
             f"last responded at {clock(last_seen, console.zone)}"
             if last_seen
@@ -182,7 +182,7 @@ def _table(console: Console, regions: Sequence[types.RegionStatus]) -> None:
         ],
         "capacity": [region["capacity"] for region in regions],
         "last seen": [
-            "–" if region["is_own"] else clock(region["heard_at"], console.zone)
+            "–" if region["is_own"] else clock(region["last_seen"], console.zone)
             for region in regions
         ],
         "connection error": [region["why"] for region in regions],

@@ -95,7 +95,7 @@ def _vaults(console: Console) -> None:
         if vaults:
             with st.spinner("Checking the vaults"):
                 checks = console.client.vaults.test()["vaults"]
-            error_by_vault = {check["vault"]: check["fault"] for check in checks}
+            error_by_vault = {check["vault"]: check["error"] for check in checks}
             columns: list[Column[types.Vault]] = [
                 Column(
                     "Name",

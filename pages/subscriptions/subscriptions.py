@@ -123,7 +123,7 @@ def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> No
             "The events are being sent again",
         )
 
-    if status["again"]:
+    if status["redelivering"]:
         st.caption("A resend is in progress.")
     with st.container(horizontal=True, vertical_alignment="bottom", width=640, key="resend"):
         if status["undelivered"] and st.button(

@@ -123,8 +123,8 @@ def _sources(console: Console) -> None:
     sources = [source for source in sources if source["trigger"].startswith(prefix)]
     for source in sources:
         trigger = plain(source["trigger"])
-        if source["fault"]:
-            reason = f"**{trigger}** cannot read its source: {plain(source['fault'])}"
+        if source["error"]:
+            reason = f"**{trigger}** cannot read its source: {plain(source['error'])}"
             st.error(f"{reason}. Chronos keeps retrying.", icon=":material/error:")
         if source["silent"]:
             st.warning(

@@ -74,9 +74,7 @@ def worker_table(console: Console, workers: list[types.Worker]) -> None:
                 else badge("not responding", "red")
             ),
         ),
-        Column(
-            "Running", lambda worker: lines(str(worker["running"]), f"{worker['places']} slots")
-        ),
+        Column("Running", lambda worker: lines(str(worker["running"]), f"{worker['slots']} slots")),
         Column(
             "Runs as",
             lambda worker: lines(
@@ -87,7 +85,7 @@ def worker_table(console: Console, workers: list[types.Worker]) -> None:
         ),
         Column("Time zone", lambda worker: worker.get("timezone"), is_minor=True),
         Column("Booted", lambda worker: when(worker.get("booted_at"), console.zone), is_minor=True),
-        Column("Last seen", lambda worker: when(worker["last_heard"], console.zone)),
+        Column("Last seen", lambda worker: when(worker["last_seen"], console.zone)),
         Column("Version", lambda worker: worker["version"], is_minor=True),
     ]
     table(

@@ -150,7 +150,7 @@ def test_a_repository_writes_only_within_its_namespaces(world: World, tmp_path) 
             status = root.get("repositories/beta/-/status")
             return (
                 status
-                if commit == status["tried"] and (status["fault"] or commit == status["commit"])
+                if commit == status["tried"] and (status["error"] or commit == status["commit"])
                 else None
             )
 

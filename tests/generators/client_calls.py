@@ -55,11 +55,6 @@ class Call(NamedTuple):
     operation: Schema
 
     @property
-    def standard_name(self) -> str:
-        """The method's documented name. If it differs from `name`, that is an alias."""
-        return METHOD_NAMES.get(f"{self.group}.{self.name}", self.name)
-
-    @property
     def envelopes(self) -> list[str]:
         """The names of the envelope schemas of its successful responses."""
         names = []
@@ -121,6 +116,7 @@ class Api:
             name = operation["operationId"]
             if not is_alone:
                 name = _short(name, group)
+                name = METHOD_NAMES.get(f"{group}.{name}", name)
             call = Call("" if is_alone else group, name, method.upper(), path, operation)
             if call.envelopes:
                 self.calls.append(call)
@@ -227,9 +223,8 @@ from __future__ import annotations
 from typing import Any, Literal, NotRequired, TypedDict
 
 '''
-    aliases = "".join(f"{old} = {new}\n" for old, new in TYPE_NAMES.items() if old in done)
     classes = "\n\n".join(text for _, text in sorted(done.items()))
-    return f"{head}{classes}\n\n# Former names, which remain valid.\n{aliases}"
+    return f"{head}{classes}"
 
 
 def _type(api: Api, name: str, schema: Schema) -> str:
@@ -299,10 +294,7 @@ def calls_text(api: Api, *, is_async: bool) -> str:
             base = f'{a}Kind["{kind.request}", "{kind.patch}", "{kind.response}"]'
         out.append(f"\nclass {a}{_title(group)}({base}):")
         out.append(f'    """The methods of `client.{group}`."""\n')
-        for call in groups[group]:
-            out.append(_method(api, call._replace(name=call.standard_name), prefix, a))
-            if call.standard_name != call.name:
-                out.append(f"    {call.name} = {call.standard_name}  # the former name\n")
+        out += [_method(api, call, prefix, a) for call in groups[group]]
     out.append(f"\nclass {a}Calls({a}Asking):")
     out.append('    """All API calls: top-level methods, and a group for each resource."""\n')
     out.append(f"    def __init__(self, asks: {a}Asks):\n        super().__init__(asks)")

@@ -1,7 +1,6 @@
 """Names that the SDK uses instead of those that follow from the OpenAPI document.
 
-The document keeps its names, because other generated clients depend on them. In the SDK, each
-former name remains as an alias.
+The document keeps its names, because other generated clients depend on them.
 """
 
 from __future__ import annotations

@@ -93,7 +93,7 @@ async def test_predictions_agree_with_the_scheduler(
     explained = {run for run in checked if (await why(cluster, *run))["verdict"] == "planned"}
     in_time = {run for run in checked if (await batch(cluster, *run))["by_share"] > 0.5}
     dollars = cluster.dollars()
-    assert "paused by" in (await why(cluster, "chain", nights[1]))["words"]
+    assert "paused by" in (await why(cluster, "chain", nights[1]))["summary"]
     (warning,) = (await batch(cluster, "after-manual"))["warnings"]
     assert "default/manual was not run (it had no fire time)" in warning["summary"]
 
@@ -114,7 +114,7 @@ async def test_a_past_result_counts_until_the_next_fire_time_or_a_rerun(
     await cluster.add("lenient", dependencies=any_result)
     friday_us = TONIGHT_US + 2 * DAY_US
     run_jobs(cluster, ["failing", "strict", "chain", "lenient"], friday_us, monkeypatch)
-    assert "default/failing did not succeed" in (await why(cluster, "chain", friday_us))["words"]
+    assert "default/failing did not succeed" in (await why(cluster, "chain", friday_us))["summary"]
     assert (await why(cluster, "chain", friday_us + 7 * DAY_US))["verdict"] == "planned"
     assert (await why(cluster, "lenient", friday_us))["verdict"] == "planned"
     await cluster.post("jobs/default/failing/trigger")

@@ -328,7 +328,7 @@ class ApiNode:
                 "lag_entries": 0,
                 "rows": self.history.rows,
                 "backfilling": False,
-                "fault": self.history.writer.write_error,
+                "error": self.history.writer.write_error,
             },
         }
 

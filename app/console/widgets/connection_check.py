@@ -17,8 +17,8 @@ def show_connection_test(console: Console, log_in: Callable[[], Mapping[str, Any
         result = console.attempt(log_in)
     if result is None:
         return
-    if result.get("fault"):
-        st.error(f"**The test failed.** {plain(result['fault'])}", icon=":material/error:")
+    if result.get("error"):
+        st.error(f"**The test failed.** {plain(result['error'])}", icon=":material/error:")
     elif result.get("warning"):
         text = f"**The server is reachable,** but {plain(result['warning'])}."
         st.warning(text, icon=":material/warning:")

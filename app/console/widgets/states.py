@@ -65,8 +65,8 @@ def select_status(
         Column("State", lambda row: badge(*state(row)), order=itemgetter("state")),
         *columns,
     ]
-    if any(row.get("fault") for row in statuses):
-        shown.append(Column("Error", itemgetter("fault"), style="prose", is_minor=True))
+    if any(row.get("error") for row in statuses):
+        shown.append(Column("Error", itemgetter("error"), style="prose", is_minor=True))
     table(
         console,
         statuses,

@@ -22,7 +22,7 @@ scalers = commands_of(
     ("strategy", "min_workers", "max_workers", "enabled"),
     "Manage autoscalers, which adjust the number of workers to what jobs need.",
 )
-COLUMNS: Final = ("scaler", "state", "strategy", "workers", "planned", "needed", "told", "fault")
+COLUMNS: Final = ("scaler", "state", "strategy", "workers", "planned", "needed", "applied", "error")
 RESULTS: Final = {
     "worker_hours": "worker-hours",
     "wait_mean_s": "mean wait, s",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NotRequired
 
-from app.api.envelope import JobIdentity, ResponseModel, renamed
+from app.api.envelope import JobIdentity, ResponseModel
 
 
 class CapacityPoint(ResponseModel):
@@ -103,7 +103,6 @@ class CapacityBacktest(ResponseModel):
     why: str
 
 
-@renamed(told="applied", told_at="applied_at", fault="error")
 class ScalerStatus(ResponseModel):
     """The status of an autoscaler, including the number of workers that it requests."""
 
@@ -125,7 +124,6 @@ class ScalerStatus(ResponseModel):
     """The error that prevents the worker count from being applied, if any."""
 
 
-@renamed()
 class ScalerStates(ResponseModel):
     """The status of all autoscalers."""
 

@@ -17,7 +17,7 @@ app = commands_of(
     ("place", "every", "daily_at", "keep", "enabled"),
     "Manage online backups of the cluster. Use `chronos restore` to restore one.",
 )
-COLUMNS: Final = ("backup", "state", "since", "through", "checked_at", "fault")
+COLUMNS: Final = ("backup", "state", "since", "through", "checked_at", "error")
 add_status(
     app,
     "backup",

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from app.api.envelope import ResponseModel, renamed
+from app.api.envelope import ResponseModel
 
 
-@renamed(fault="error")
 class BackupStatus(ResponseModel):
     """The status of a backup, including the period that can be restored from it."""
 
@@ -42,7 +41,6 @@ class BackupFolders(ResponseModel):
     """The folders that are on the same file system as the node's data."""
 
 
-@renamed()
 class BackupStates(ResponseModel):
     """The status of all backups."""
 

@@ -100,7 +100,7 @@ async def read_canary(request: Request, ref: str) -> Reply[Canary]:
             "before": _version_document(canary.base, comparison.before),
             "new": _version_document(canary.version, comparison.new),
             "is_worse": bool(comparison.regression),
-            "words": trial_progress(canary, runs) if rule.trial else comparison.summary,
+            "summary": trial_progress(canary, runs) if rule.trial else comparison.summary,
             "trial": {
                 "old_schedule": view.requested_version(job).spec.schedule,
                 "new_schedule": job.spec.schedule,

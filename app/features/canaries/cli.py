@@ -132,7 +132,7 @@ def get(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -
 def _comparison_lines(data: types.Canary) -> Iterator[str]:
     if trial := data.get("trial"):
         yield f"trying {trial['new_schedule']} instead of {trial['old_schedule']}"
-        yield data["words"]
+        yield data["summary"]
         return
     yield (
         f"version {data['new']['version']} takes {data['percent']} %, "
@@ -149,7 +149,7 @@ def _comparison_lines(data: types.Canary) -> Iterator[str]:
         for side in (data["before"], data["new"])
     ]
     yield from rows(sides, ("version", "runs", "failed", "success", "median"))
-    yield data["words"]
+    yield data["summary"]
 
 
 def _interval(interval: types.Interval | None, times: int, unit: str) -> str:

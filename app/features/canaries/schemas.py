@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 from engine.core import limits
 
 
@@ -64,7 +64,6 @@ class TrialSchedules(ResponseModel):
     new_schedule: str
 
 
-@renamed(words="summary")
 class Canary(ResponseModel):
     """A canary in progress, comparing the old and new versions of a job."""
 
@@ -82,7 +81,7 @@ class Canary(ResponseModel):
     before: CanarySide
     new: CanarySide
     is_worse: bool
-    words: str
+    summary: str
     """A plain-language summary of the comparison so far."""
     trial: TrialSchedules | None
     """Set if the canary tries another time. `before` and `new` are then the runs at each time."""

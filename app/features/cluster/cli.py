@@ -40,7 +40,7 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     plain = {key: data.get(key) for key in _SHOWN if key in data}
     if dispatch := data.get("dispatch"):  # nodes on earlier releases omit this field
         plain["dispatch"] = _dispatch_summary(dispatch)
-    plain["history"] = data["history"]["fault"] or _history_summary(data["history"])
+    plain["history"] = data["history"]["error"] or _history_summary(data["history"])
     nodes = [node | {"clock": _clock(node), "tasks": _tasks(node)} for node in data["nodes"]]
     table = rows(nodes, (*COLUMNS, "tasks"), whole=["tasks"])
     progress = [

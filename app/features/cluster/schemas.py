@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class DispatchStatus(ResponseModel):
@@ -24,7 +24,6 @@ class DispatchStatus(ResponseModel):
     """Number of finished attempts whose results are not yet in the Raft log."""
 
 
-@renamed(fault="error")
 class HistoryStatus(ResponseModel):
     """The status of a node's run history database.
 
@@ -41,7 +40,7 @@ class HistoryStatus(ResponseModel):
     retention: NotRequired[Annotated[list[str], Field(default=[])]]
     """The retention rules for runs, described in words."""
     backfilling: bool
-    fault: str | None
+    error: str | None
 
 
 class TracesStatus(ResponseModel):
@@ -66,7 +65,6 @@ class AlarmDetails(ResponseModel):
     """The section of the manual that helps, as `PAGE#ANCHOR`."""
 
 
-@renamed()
 class ClusterStatus(ResponseModel):
     """The status of this node, its peers and the Raft log."""
 

@@ -16,7 +16,7 @@ app = commands_of(
     ("place", "after", "enabled"),
     "Manage cold storage: buckets or directories that archive the attempts of old runs.",
 )
-COLUMNS: Final = ("depot", "state", "first_day", "last_day", "attempts", "size_bytes", "fault")
+COLUMNS: Final = ("depot", "state", "first_day", "last_day", "attempts", "size_bytes", "error")
 add_status(app, "depot", COLUMNS, "Show which days are archived in each cold storage location.")
 
 

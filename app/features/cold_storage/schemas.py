@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from app.api.envelope import ResponseModel, renamed
+from app.api.envelope import ResponseModel
 
 
-@renamed(fault="error")
 class DepotStatus(ResponseModel):
     """The contents of a cold storage location (`depot`), as known to the responding node."""
 
@@ -23,7 +22,6 @@ class DepotStatus(ResponseModel):
     """The error that prevents attempts from being archived, if any."""
 
 
-@renamed()
 class DepotStates(ResponseModel):
     """The status of all cold storage locations."""
 

@@ -254,12 +254,12 @@ def _reason(reason: JobCostChange, difference: float, unit: int) -> CostReason:
         "previous_cost": in_dollars([reason.before], unit)[0],
         "cost": in_dollars([reason.now], unit)[0],
         "change": difference,
-        "words": ", ".join(
+        "summary": ", ".join(
             cause.summary for cause in reason.causes if abs(cause.amount) * 2 >= unit
         )
         or reason.causes[0].summary,
         "causes": [
-            {"kind": cause.kind, "change": amount, "words": cause.summary}
+            {"kind": cause.kind, "change": amount, "summary": cause.summary}
             for cause, amount in zip(reason.causes, amounts, strict=True)
         ],
     }

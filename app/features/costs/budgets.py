@@ -219,7 +219,7 @@ def budget_document(status: BudgetStatus) -> BudgetState:
         "forecast_spend": expected,
         "exceeded_on": status.exceeded_on,
         "state": status.state,
-        "words": status.summary,
+        "summary": status.summary,
         "filters": {
             "job_ids": [*spec.jobs],
             "namespaces": [*spec.namespaces],

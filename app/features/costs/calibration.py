@@ -68,7 +68,7 @@ def calibrate_price(
         "execution_count": runs.runs,
         "discount": spec.discount,
         "suggested_discount": suggested_discount if fits else None,
-        "words": f"{summary}, {_describe_difference(ratio)}",
+        "summary": f"{summary}, {_describe_difference(ratio)}",
     }
 
 

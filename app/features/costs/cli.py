@@ -76,7 +76,7 @@ def why(
         f"{result['previous_period']} cost {dollars(result['previous_cost'])}"
     )
     table = [
-        [dollars(reason["change"], signed=True), job_label(reason), reason["words"]]
+        [dollars(reason["change"], signed=True), job_label(reason), reason["summary"]]
         for reason in result["reasons"]
     ]
     if result["others"]["count"]:
@@ -125,7 +125,7 @@ def _savings_table(savings: list[Any]) -> list[str]:
     if not savings:
         return ["(no saving was confirmed by a backtest on later runs)"]
     table = [
-        [dollars(saving["saves"]), job_label(saving), saving["words"], saving["tested"]]
+        [dollars(saving["saves"]), job_label(saving), saving["summary"], saving["tested"]]
         for saving in savings
     ]
     return table_of([["SAVES", "JOB", "HOW", "TEST"], *table])
@@ -209,7 +209,7 @@ def calibrate(
             until=charge.until.isoformat(),
         )
         days = f"{format_time(charge.since)} to {format_time(charge.until)}"
-        write(f"{days}: {calibration['words']}.")
+        write(f"{days}: {calibration['summary']}.")
         discount = calibration["suggested_discount"]
         if discount is None:
             return

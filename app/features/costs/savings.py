@@ -65,7 +65,7 @@ def recommend_savings(source: CostSource, now: Instant) -> Savings:
                     "job_name": job.name,
                     "namespace": job.namespace,
                     "saves": amount,
-                    "words": saving.summary,
+                    "summary": saving.summary,
                     "tested": saving.tested,
                 }
             )

@@ -6,7 +6,7 @@ from typing import Annotated, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import JobIdentity, ResponseModel, renamed
+from app.api.envelope import JobIdentity, ResponseModel
 
 
 class CostSpan(ResponseModel):
@@ -98,7 +98,6 @@ class JobCost(CostSpan, JobIdentity):
     breakdown: CostBreakdown
 
 
-@renamed(words="summary")
 class CostCause(ResponseModel):
     """One cause of a change in a job's cost."""
 
@@ -107,18 +106,17 @@ class CostCause(ResponseModel):
     did not run before), gone (it no longer runs) or idle (unused machines).
     """
     change: float
-    words: str
+    summary: str
     """A summary in plain English."""
 
 
-@renamed(words="summary")
 class CostReason(JobIdentity):
     """One job's contribution to a change in total cost, broken down into causes."""
 
     previous_cost: float
     cost: float
     change: float
-    words: str
+    summary: str
     """A summary in plain English."""
     causes: list[CostCause]
 
@@ -130,7 +128,6 @@ class OtherReasons(ResponseModel):
     change: float
 
 
-@renamed()
 class CostReasons(CostSpan):
     """Why a period cost more or less than an equally long part of the previous period."""
 
@@ -197,7 +194,6 @@ class AttributionFilters(ResponseModel):
     labels: list[str]
 
 
-@renamed(words="summary")
 class BudgetState(ResponseModel):
     """The state of a budget in its current period."""
 
@@ -216,12 +212,11 @@ class BudgetState(ResponseModel):
     """The day on which the budget was, or is predicted to be, exceeded."""
     state: str
     """State of the budget: kept (within budget), nearly spent, will be exceeded or exceeded."""
-    words: str
+    summary: str
     """A summary in plain English."""
     filters: AttributionFilters
 
 
-@renamed()
 class BudgetStates(ResponseModel):
     """The state of all budgets."""
 
@@ -229,7 +224,6 @@ class BudgetStates(ResponseModel):
     total: int
 
 
-@renamed(words="summary")
 class Saving(ResponseModel):
     """A recommendation for reducing a job's cost."""
 
@@ -242,13 +236,12 @@ class Saving(ResponseModel):
     namespace: str
     saves: float
     """The amount that the recommendation would have saved in the analyzed days."""
-    words: str
+    summary: str
     """A summary in plain English."""
     tested: str
     """How the recommendation performed on past runs that were not used to derive it."""
 
 
-@renamed()
 class Savings(ResponseModel):
     """Cost-saving recommendations, sorted by the amount saved."""
 
@@ -280,7 +273,6 @@ class CostAlerts(ResponseModel):
     total: int
 
 
-@renamed(words="summary")
 class Calibration(ResponseModel):
     """A comparison of an actual bill with the cost that Chronos computed from a price."""
 
@@ -298,5 +290,5 @@ class Calibration(ResponseModel):
     """The discount that would make the computed cost match the bill. Null if they already match or
     no discount would be enough.
     """
-    words: str
+    summary: str
     """A summary in plain English."""

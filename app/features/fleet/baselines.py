@@ -34,7 +34,8 @@ class Plan(NamedTuple):
         """Return what enforcing a baseline would do to each resource on the managed cluster."""
         results = self.differing | dict.fromkeys(self.obsolete, "deleted")
         return [
-            {"thing": key, "result": cast(ChangeResult, result)} for key, result in results.items()
+            {"resource": key, "result": cast(ChangeResult, result)}
+            for key, result in results.items()
         ]
 
 

@@ -68,7 +68,7 @@ async def plan_baseline(request: Request, ref: str) -> Reply[BaselinePlan]:
         return {
             "cluster": cluster.name,
             "changes": changes,
-            "fault": error_text,
+            "error": error_text,
             "refused": is_refused,
         }
 

@@ -20,7 +20,7 @@ app = commands_of(
     "Manage baselines: configuration shared by the clusters of a fleet.",
 )
 Name = Annotated[str, typer.Argument(help="Name of the baseline.")]
-PLAN_COLUMNS: Final = ("cluster", "result", "thing")
+PLAN_COLUMNS: Final = ("cluster", "result", "resource")
 STATUS_COLUMNS: Final = ("cluster", "state", "why", "drifted")
 
 
@@ -86,12 +86,12 @@ def _table(planned: types.BaselinePlan) -> list[str]:
     """Format a plan with one line per change, and one for each cluster without changes."""
     lines: list[dict[str, object]] = []
     for cluster in planned["clusters"]:
-        if cluster["fault"]:
+        if cluster["error"]:
             result = "refused" if cluster.get("refused") else "unknown"
             lines.append(
-                {"cluster": cluster["cluster"], "result": result, "thing": cluster["fault"]}
+                {"cluster": cluster["cluster"], "result": result, "resource": cluster["error"]}
             )
         elif not cluster["changes"]:
             lines.append({"cluster": cluster["cluster"], "result": "unchanged"})
         lines += [{"cluster": cluster["cluster"], **change} for change in cluster["changes"]]
-    return rows(lines, PLAN_COLUMNS, whole=["thing"])
+    return rows(lines, PLAN_COLUMNS, whole=["resource"])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 UpgradeState = Literal["done", "proving", "next", "waits"]
 ChangeResult = Literal["created", "updated", "deleted"]
@@ -79,28 +79,25 @@ class UpgradeOrder(ResponseModel):
     clusters: list[ClusterPart]
 
 
-@renamed(thing="resource")
 class Change(ResponseModel):
     """The change that a baseline would make to one job or resource."""
 
-    thing: str
+    resource: str
     """The job or resource, as kind/namespace/name."""
     result: ChangeResult
 
 
-@renamed(fault="error")
 class ClusterPlan(ResponseModel):
     """The changes that pushing a baseline would make in one cluster."""
 
     cluster: str
     changes: list[Change]
-    fault: str
+    error: str
     """Why the changes are unknown or would be refused."""
     refused: bool
     """Whether the push would fail on this cluster."""
 
 
-@renamed()
 class BaselinePlan(ResponseModel):
     """The changes that pushing a baseline would make, for each cluster."""
 

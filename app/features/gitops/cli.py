@@ -21,16 +21,16 @@ app = commands_of(
     ("url", "branch", "path", "enabled"),
     "Manage Git repositories from which the cluster syncs jobs and resources.",
 )
-COLUMNS: Final = ("repository", "state", "commit", "synced_at", "things", "fault")
-EDITS: Final = ("thing", "field", "here", "git", "by")
-CHANGES: Final = ("result", "thing", "fields", "effect", "cost")
+COLUMNS: Final = ("repository", "state", "commit", "synced_at", "resources", "error")
+EDITS: Final = ("resource", "field", "here", "git", "by")
+CHANGES: Final = ("result", "resource", "fields", "effect", "cost")
 Name = Annotated[str, typer.Argument(help="Name of the Git repository.")]
 
 
 def _lines(status: Mapping[str, Any]) -> list[str]:
     """Format the sync status of one repository for display."""
     edits = [
-        {"thing": item["thing"]} | edit
+        {"resource": item["resource"]} | edit
         for item in status["drifted"]
         for edit in item.get("fields") or [{"by": item["by"]}]
     ]
@@ -69,7 +69,7 @@ def plan(
     with connected(context) as client:
         planned = client.repositories.plan(name, branch=ref or None)
     show(planned, output, _plan_lines(planned))
-    if planned["faults"]:
+    if planned["errors"]:
         raise typer.Exit(REFUSED)
 
 
@@ -80,7 +80,7 @@ def _plan_lines(planned: types.RepositoryPlan) -> list[str]:
             {**change, "fields": ", ".join(change["fields"])} for change in planned["changes"]
         ]
         lines += ["", *rows(changes, CHANGES)]
-    notes = (("refused", planned["faults"]), ("warning", planned["warnings"]))
+    notes = (("refused", planned["errors"]), ("warning", planned["warnings"]))
     lines += [f"{title}: {text}" for title, texts in notes for text in texts]
     return lines + _ignored_lines(planned)
 

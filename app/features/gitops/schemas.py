@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class DriftedField(ResponseModel):
@@ -21,7 +21,6 @@ class DriftedField(ResponseModel):
     """Who changed the field. Fields that are not listed still come from the repository."""
 
 
-@renamed(thing="resource")
 class Drifted(ResponseModel):
     """A job or resource that was changed in the cluster after it was synced from Git."""
 
@@ -33,7 +32,6 @@ class Drifted(ResponseModel):
     """The changed fields. Only included in the status of a single repository."""
 
 
-@renamed(fault="error", things="resources")
 class RepositoryStatus(ResponseModel):
     """The sync status of a Git repository."""
 
@@ -61,7 +59,6 @@ class RepositoryStatus(ResponseModel):
     """The first 100 jobs and resources that were changed in the cluster and now differ from Git."""
 
 
-@renamed()
 class RepositoryStates(ResponseModel):
     """The sync status of all Git repositories."""
 
@@ -69,7 +66,6 @@ class RepositoryStates(ResponseModel):
     total: int
 
 
-@renamed(thing="resource")
 class PlannedChange(ResponseModel):
     """The change that a commit would make to one job or resource."""
 
@@ -86,7 +82,6 @@ class PlannedChange(ResponseModel):
     """The job's estimated cost for 30 days, if known."""
 
 
-@renamed(faults="errors")
 class RepositoryPlan(ResponseModel):
     """The changes that syncing a Git commit would make."""
 
@@ -127,7 +122,6 @@ class Promote(ApiModel):
     """Merge immediately instead of opening a pull request."""
 
 
-@renamed()
 class Promotion(ResponseModel):
     """The result of promoting a branch: a pull request or a merge commit."""
 

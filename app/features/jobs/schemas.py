@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.schemas import CodeReference, Status
 from app.features.jobs.target_schemas import Dispatch, Webhook
 from app.features.pauses.schemas import Pause
@@ -485,16 +485,14 @@ class JobStats(ResponseModel):
     series: list[dict[str, Any]]
 
 
-@renamed(words="summary")
 class WhyFact(ResponseModel):
     """A recorded event, with its time, that helps explain why a job did or did not run."""
 
     at: str
-    words: str
+    summary: str
     """A summary in plain English."""
 
 
-@renamed(words="summary")
 class Why(ResponseModel):
     """An explanation of why a job did or did not run at a given time.
 
@@ -522,7 +520,7 @@ class Why(ResponseModel):
         "undecided",
         "unrecorded",
     ]
-    words: str
+    summary: str
     """A summary in plain English."""
     execution_id: str
     outcome: NotRequired[str | None]

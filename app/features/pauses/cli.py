@@ -209,8 +209,8 @@ def why(
         if _is_before_fire_of_day(at, data):
             data = client.jobs.explain(ref, at=data["after"])
     day = f" (for {data['date']})" if "date" in data else ""
-    lines = [f"{data['at']}{day}: {data['words']}"]
-    lines += [f"  {fact['at']}  {fact['words']}" for fact in data["facts"]]
+    lines = [f"{data['at']}{day}: {data['summary']}"]
+    lines += [f"  {fact['at']}  {fact['summary']}" for fact in data["facts"]]
     if data["before"] or data["after"]:
         around = [data["before"] or "none", data["after"] or "none"]
         lines.append(f"fire times around it: {around[0]} before, {around[1]} after")

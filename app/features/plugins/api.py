@@ -44,7 +44,7 @@ async def list_plugin_states(request: Request) -> Reply[PluginStates]:
     body: PluginStates = {
         "plugins": states,
         "total": len(states),
-        "lacking": nodes[0]["lacking"],
+        "unavailable_reason": nodes[0]["lacking"],
         "installed": merge_installed(nodes),
     }
     return fetched(request, body)

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 EXAMPLES: Final = ROOT / "data" / "plugins"
 LANGUAGES: Final = ("assemblyscript", "c", "go", "rust")
 EXTENSION_COLUMNS: Final = ("name", "adds", "package", "version", "nodes", "problem")
-COLUMNS: Final = ("name", "state", "hooks", "calls", "mean_us", "p99_us", "faults", "fault")
+COLUMNS: Final = ("name", "state", "hooks", "calls", "mean_us", "p99_us", "faults", "error")
 
 app = commands_of(
     "plugin",
@@ -54,8 +54,8 @@ def list_plugins(listing: Listing) -> None:
 
 
 def _table(data: types.PluginStates, plugins: list[types.PluginState]) -> Iterator[str]:
-    if data["lacking"]:
-        yield f"plugins cannot run on this node: {data['lacking']}"
+    if data["unavailable_reason"]:
+        yield f"plugins cannot run on this node: {data['unavailable_reason']}"
     yield from rows([_plugin_row(plugin) for plugin in plugins], COLUMNS)
     if data["installed"]:
         yield ""

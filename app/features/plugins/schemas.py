@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from app.api.envelope import ResponseModel, renamed
+from app.api.envelope import ResponseModel
 
 
 class PluginModule(ResponseModel):
@@ -31,7 +31,6 @@ class PluginCalls(ResponseModel):
     instructions: int
 
 
-@renamed(fault="error", fault_at="error_at")
 class PluginState(ResponseModel):
     """The status of a plugin across all nodes that responded."""
 
@@ -51,8 +50,8 @@ class PluginState(ResponseModel):
     """Gauge metrics that the plugin reports."""
     memory: int
     """Peak memory use of any instance of the plugin, in bytes."""
-    fault: str
-    fault_at: str | None
+    error: str
+    error_at: str | None
     rests_until: str | None
 
 
@@ -69,12 +68,11 @@ class InstalledExtension(ResponseModel):
     """Why the extension is unavailable on some or all nodes."""
 
 
-@renamed(lacking="unavailable_reason")
 class PluginStates(ResponseModel):
     """The status of all plugins, and the extensions installed as Python packages."""
 
     plugins: list[PluginState]
     total: int
-    lacking: str
+    unavailable_reason: str
     """Why plugins cannot run on this node. Empty if they can."""
     installed: list[InstalledExtension]

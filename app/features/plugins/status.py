@@ -97,8 +97,8 @@ class PluginStatusCollector:
             "counts": cost.get("counts", {}),
             "gauges": cost.get("gauges", {}),
             "memory": cost.get("memory", 0),
-            "fault": cost.get("fault", ""),
-            "fault_at": cost.get("fault_at"),
+            "error": cost.get("fault", ""),
+            "error_at": cost.get("fault_at"),
             "rests_until": cost.get("rests_until"),
         }
 

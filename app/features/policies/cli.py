@@ -63,7 +63,7 @@ def preview(context: typer.Context, policy: Policy, output: OutputOption = Outpu
                 for offender in result["first"]
                 for violation in offender["violations"]
             ]
-            table = [f"{result['policy']} {result['words']}", *_warning_lines(result)]
+            table = [f"{result['policy']} {result['summary']}", *_warning_lines(result)]
             if broken:
                 table += rows(broken, ("name", "rule_name", "message", "excepted_until"))
             show(result, output, table)

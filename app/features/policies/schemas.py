@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from app.api.envelope import Detail, ResponseModel, Violation, renamed
+from app.api.envelope import Detail, ResponseModel, Violation
 
 
 class BrokenThing(ResponseModel):
@@ -38,13 +38,12 @@ class UnknownField(ResponseModel):
     hint: str
 
 
-@renamed(words="summary")
 class PolicyPreview(ResponseModel):
     """The effect that a policy would have on existing jobs or resources."""
 
     policy: str
     type: str
-    words: str
+    summary: str
     """A summary, such as "denies 14 of 3,102 jobs"."""
     total: int
     denied: int

@@ -29,7 +29,7 @@ placements = commands_of(
     ("mode", "runs", "routing", "updated_by"),
     "Manage placements, which decide which jobs are shared and which region runs each.",
 )
-COLUMNS: Final = ("region", "state", "country", "jobs", "load", "elsewhere", "heard_at", "why")
+COLUMNS: Final = ("region", "state", "country", "jobs", "load", "elsewhere", "last_seen", "why")
 CONFLICT_COLUMNS: Final = ("conflict", "state", "region", "edited_at", "fields")
 JOB_COLUMNS: Final = ("job", "regions", "why", "owner", "placement")
 
@@ -103,9 +103,9 @@ def conflicts(listing: Listing) -> None:
             for conflict in conflicts
         ]
         yield from rows(lines, CONFLICT_COLUMNS)
-        if errors := [{"thing": key, "fault": error} for key, error in first["faults"].items()]:
+        if errors := [{"resource": key, "error": error} for key, error in first["errors"].items()]:
             yield from ("", "out of sync between regions:")
-            yield from rows(errors, ("thing", "fault"), whole=["fault"])
+            yield from rows(errors, ("resource", "error"), whole=["error"])
 
     listing.show(chain([first], pages), "conflicts", table, as_object=True)
 

@@ -44,7 +44,7 @@ def _conflict_document(view: View, conflict: Conflict) -> RegionConflict:
     now, edit = now and without_passwords(now), edit and without_passwords(edit)
     return {
         "conflict": conflict.id,
-        "thing": conflict.thing,
+        "resource": conflict.thing,
         "state": conflict.state,
         "region": conflict.region,
         "edited_at": rfc3339(conflict.at),

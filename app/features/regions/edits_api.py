@@ -85,7 +85,7 @@ async def region_conflicts(
         "conflicts": conflicts[offset : offset + limit],
         "total": len(conflicts),
         "open": sum(conflict["state"] == OPEN for conflict in conflicts),
-        "faults": view.replicated.errors(),
+        "errors": view.replicated.errors(),
     }
     return fetched(request, body)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class RegionEdits(ResponseModel):
@@ -31,12 +31,11 @@ class DifferingField(ResponseModel):
     edit: Any
 
 
-@renamed(thing="resource")
 class RegionConflict(ResponseModel):
     """An edit that was overruled by a concurrent edit made in another region."""
 
     conflict: str
-    thing: str
+    resource: str
     """Key of the affected job or resource, such as job/default/backup."""
     state: str
     """State of the conflict: open (a user must resolve it), settled (resolved automatically) or
@@ -53,14 +52,13 @@ class RegionConflict(ResponseModel):
     """The fields that differ, if both versions of the document exist."""
 
 
-@renamed(faults="errors")
 class RegionConflicts(ResponseModel):
     """Edit conflicts between regions, unresolved ones first, and replication errors."""
 
     conflicts: list[RegionConflict]
     total: int
     open: int
-    faults: dict[str, str]
+    errors: dict[str, str]
     """Why a job or resource is not the same in all regions, by key. At most 1,000 entries."""
 
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import Literal
 
-from app.api.envelope import ResponseModel, renamed
+from app.api.envelope import ResponseModel
 
 RegionState = Literal["active", "returned", "away", "new"]
 
 
-@renamed(heard_at="last_seen")
 class RegionStatus(ResponseModel):
     """The status of one region, as agreed between the regions."""
 
@@ -36,12 +35,11 @@ class RegionStatus(ResponseModel):
     """Number of enabled shared jobs that the region runs."""
     elsewhere: dict[str, int]
     """Number of this region's jobs that currently run in other regions, by region."""
-    heard_at: str | None
+    last_seen: str | None
     why: str
     """Why this cluster cannot reach the region. Empty if it can."""
 
 
-@renamed()
 class RegionStates(ResponseModel):
     """The status of all regions.
 

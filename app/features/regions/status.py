@@ -70,7 +70,7 @@ def _region(
         "priority": member.priority if member else None,
         "load": heartbeat.get("load", member.load if member else None),
         "jobs": 0 if member is None or member.state == AWAY else counts.runs[name],
-        "heard_at": rfc3339(None if silent_us is None else now - silent_us),
+        "last_seen": rfc3339(None if silent_us is None else now - silent_us),
         "why": peer_status["faults"].get(name, ""),
         "elsewhere": dict(sorted(counts.elsewhere.get(name, {}).items())),
     }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class JobsToMove(ApiModel):
@@ -38,18 +38,16 @@ class MovedSecretList(ResponseModel):
     in_commands: list[CommandPassword]
 
 
-@renamed(fault="error")
 class VaultAnswer(ResponseModel):
     """The result of testing one node's access to a secret vault."""
 
     vault: str
     node: str
     took_ms: float
-    fault: str
+    error: str
     """Why the node cannot use the vault. Empty if the login succeeded."""
 
 
-@renamed()
 class VaultAnswers(ResponseModel):
     """The test results of all vaults that the caller may see, sorted by name."""
 

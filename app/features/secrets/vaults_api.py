@@ -42,4 +42,4 @@ async def _check_vault(services: Services, name: str) -> VaultAnswer:
     error = await services.vaults.check(name)
     took_us = services.clock.monotonic_us() - begun_us
     node = services.config.cluster.node_id
-    return {"vault": name, "node": node, "took_ms": took_us / 1000, "fault": error}
+    return {"vault": name, "node": node, "took_ms": took_us / 1000, "error": error}

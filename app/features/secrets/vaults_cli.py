@@ -44,7 +44,7 @@ def ask_vaults(
     """Test that the node can log in to vaults. Exits with code 1 if a login fails."""
     with connected(context) as client:
         results = client.vaults.test(name=name or None)["vaults"]
-    lines = [result | {"answer": result["fault"] or "login succeeded"} for result in results]
+    lines = [result | {"answer": result["error"] or "login succeeded"} for result in results]
     show({"vaults": results}, output, rows(lines, ("vault", "node", "took_ms", "answer")))
-    if any(result["fault"] for result in results):
+    if any(result["error"] for result in results):
         raise typer.Exit(REFUSED)

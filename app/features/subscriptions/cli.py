@@ -38,13 +38,13 @@ def status(
     with connected(context) as client:
         state = client.subscriptions.status(name, limit=limit)
     lines = [
-        f"{state['state']}: {state['fault']}" if state["fault"] else state["state"],
+        f"{state['state']}: {state['error']}" if state["error"] else state["state"],
         *(
             [f"an event has been waiting since {local_time(state['waits_since'])}"]
             if state["waits_since"]
             else ()
         ),
-        *(["a resend is in progress"] if state["again"] else ()),
+        *(["a resend is in progress"] if state["redelivering"] else ()),
         *(
             rows(state["undelivered"], COLUMNS)
             if state["undelivered"]

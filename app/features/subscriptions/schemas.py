@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class GivenUp(ResponseModel):
@@ -21,7 +21,6 @@ class GivenUp(ResponseModel):
     event: dict[str, Any]
 
 
-@renamed(fault="error", again="redelivering")
 class SubscriptionState(ResponseModel):
     """The delivery status of an event subscription."""
 
@@ -39,7 +38,6 @@ class SubscriptionState(ResponseModel):
     """Whether a resend is in progress."""
 
 
-@renamed()
 class SubscriptionStates(ResponseModel):
     """The delivery status of all event subscriptions."""
 
@@ -47,7 +45,6 @@ class SubscriptionStates(ResponseModel):
     total: int
 
 
-@renamed()
 class SubscriptionStatus(SubscriptionState):
     """A subscription's delivery status, with its undeliverable events, newest first."""
 

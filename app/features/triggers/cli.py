@@ -27,7 +27,7 @@ triggers = commands_of(
     "Manage triggers, which start jobs in response to events.",
 )
 COLUMNS: Final = ("at", "id", "type", "key", "state", "execution_id", "reason")
-SOURCES: Final = ("trigger", "up", "lag", "silent", "fault")
+SOURCES: Final = ("trigger", "up", "lag", "silent", "error")
 RESULTS: Final = ("trigger", "execution_id", "repeated", "reason")
 
 

@@ -77,7 +77,7 @@ class SourceStates(Collector):
             {
                 "trigger": trigger,
                 "up": not read[trigger].error if trigger in read else None,
-                "fault": read[trigger].error if trigger in read else "",
+                "error": read[trigger].error if trigger in read else "",
                 "lag": read[trigger].lag if trigger in read else None,
                 "silent": silent.get(trigger, ""),
             }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class SentEvent(ApiModel):
@@ -96,7 +96,6 @@ class EventLog(ResponseModel):
     total: int
 
 
-@renamed(fault="error")
 class TriggerSource(ResponseModel):
     """The status of a trigger's event source."""
 
@@ -104,7 +103,7 @@ class TriggerSource(ResponseModel):
     """The trigger, as namespace/name."""
     up: bool | None
     """Whether the trigger's server can be read. Null if the trigger reads from no server."""
-    fault: str
+    error: str
     """Why the trigger's server cannot be read."""
     lag: int | None
     """Number of messages waiting on the server, if the server reports it."""
@@ -112,7 +111,6 @@ class TriggerSource(ResponseModel):
     """The trigger's `silence` duration, if no event has arrived for that long."""
 
 
-@renamed()
 class TriggerSources(ResponseModel):
     """The status of triggers that read from a server or have stopped receiving events."""
 

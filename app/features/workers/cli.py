@@ -23,7 +23,7 @@ app = typer.Typer(
 )
 
 COLUMNS: Final = (
-    *("name", "state", "labels", "running", "last_heard", "version"),
+    *("name", "state", "labels", "running", "last_seen", "version"),
     *("users", "modes", "timezone", "booted_at"),
 )
 
@@ -39,7 +39,7 @@ def list_workers(listing: Listing) -> None:
             {
                 **worker,
                 "labels": labels_text(worker),
-                "running": f"{worker['running']} of {worker['places']}",
+                "running": f"{worker['running']} of {worker['slots']}",
             }
             for worker in workers
         ]

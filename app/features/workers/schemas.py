@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel, renamed
+from app.api.envelope import ApiModel, ResponseModel
 
 
 class WorkerRun(ResponseModel):
@@ -19,7 +19,6 @@ class WorkerRun(ResponseModel):
     started_at: str | None
 
 
-@renamed(places="slots", last_heard="last_seen")
 class Worker(ResponseModel):
     """A worker: a machine that runs commands for the cluster."""
 
@@ -30,14 +29,14 @@ class Worker(ResponseModel):
     considered lost.
     """
     version: str
-    places: int
+    slots: int
     """Number of commands that the worker can run concurrently."""
     running: int
     """Number of commands that the worker is running, including those you may not see."""
     runs: list[WorkerRun]
     """The first of the worker's current runs that you are allowed to see."""
     since: str | None
-    last_heard: str | None
+    last_seen: str | None
     users: NotRequired[list[str]]
     """Whom commands may run as. This and the following are empty for an outdated worker."""
     modes: NotRequired[list[str]]
@@ -54,7 +53,6 @@ class MissingWorker(ResponseModel):
     since: str | None
 
 
-@renamed()
 class Workers(ResponseModel):
     """All workers sorted by name, and the runs that no available worker can take."""
 

@@ -585,8 +585,6 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         )
         return result
 
-    turn_capture = convert_capture  # the former name
-
     async def list_captures(
         self,
         ref: str,
@@ -671,8 +669,6 @@ class AsyncBulk(AsyncAsking):
             "POST", "/api/v1/bulk", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
         return result
-
-    act_on_many = apply  # the former name
 
 
 class AsyncCalendars(AsyncAsking):
@@ -1884,8 +1880,6 @@ class AsyncFindings(AsyncAsking):
         )
         return result
 
-    judge = update_status  # the former name
-
 
 class AsyncFleet(AsyncAsking):
     """The methods of `client.fleet`."""
@@ -2152,8 +2146,6 @@ class AsyncIncidents(AsyncAsking):
             "POST", f"/api/v1/incidents/{incident_id}/{action}", {"note": note}, key=idempotency_key
         )
         return result
-
-    answer = update_status  # the former name
 
 
 class AsyncJobs(AsyncAsking):
@@ -2998,8 +2990,6 @@ class AsyncNamespaces(
         result: types.NamespacesUse = await self._asks("GET", "/api/v1/namespaces/-/usage")
         return result
 
-    use_of = usage  # the former name
-
 
 class AsyncNight(AsyncAsking):
     """The methods of `client.night`."""
@@ -3095,8 +3085,6 @@ class AsyncPauses(AsyncAsking):
         )
         return result
 
-    jobs = create  # the former name
-
     async def end(self, identity: str, *, idempotency_key: str | None = None) -> types.Pause:
         """End a pause, or cancel it if it has not started yet.
 
@@ -3126,8 +3114,6 @@ class AsyncPlugins(AsyncKind["types.PluginRequest", "types.PluginRequestPatch", 
             key=idempotency_key,
         )
         return result
-
-    send_module = upload_module  # the former name
 
     async def list_states(self) -> types.PluginStates:
         """Show the status of each plugin on all nodes, and how much time it takes."""
@@ -3720,8 +3706,6 @@ class AsyncSemaphores(
         result: types.SemaphoresUse = await self._asks("GET", "/api/v1/semaphores/-/usage")
         return result
 
-    use_of = usage  # the former name
-
 
 class AsyncSql(AsyncAsking):
     """The methods of `client.sql`."""
@@ -3831,8 +3815,6 @@ class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", 
             "GET", "/api/v1/targets/-/usage", {"target": target, "namespace": namespace}
         )
         return result
-
-    use_of = usage  # the former name
 
     async def switch(
         self,
@@ -4109,8 +4091,6 @@ class AsyncVaults(AsyncKind["types.VaultRequest", "types.VaultRequestPatch", "ty
             "GET", "/api/v1/vaults/-/answers", {"name": name}
         )
         return result
-
-    ask = test  # the former name
 
 
 class AsyncWork(AsyncAsking):

@@ -577,8 +577,6 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
         )
         return result
 
-    turn_capture = convert_capture  # the former name
-
     def list_captures(
         self,
         ref: str,
@@ -661,8 +659,6 @@ class Bulk(Asking):
             "POST", "/api/v1/bulk", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
         return result
-
-    act_on_many = apply  # the former name
 
 
 class Calendars(Asking):
@@ -1846,8 +1842,6 @@ class Findings(Asking):
         )
         return result
 
-    judge = update_status  # the former name
-
 
 class Fleet(Asking):
     """The methods of `client.fleet`."""
@@ -2112,8 +2106,6 @@ class Incidents(Asking):
             "POST", f"/api/v1/incidents/{incident_id}/{action}", {"note": note}, key=idempotency_key
         )
         return result
-
-    answer = update_status  # the former name
 
 
 class Jobs(Asking):
@@ -2956,8 +2948,6 @@ class Namespaces(Kind["types.NamespaceRequest", "types.NamespaceRequestPatch", "
         result: types.NamespacesUse = self._asks("GET", "/api/v1/namespaces/-/usage")
         return result
 
-    use_of = usage  # the former name
-
 
 class Night(Asking):
     """The methods of `client.night`."""
@@ -3053,8 +3043,6 @@ class Pauses(Asking):
         )
         return result
 
-    jobs = create  # the former name
-
     def end(self, identity: str, *, idempotency_key: str | None = None) -> types.Pause:
         """End a pause, or cancel it if it has not started yet.
 
@@ -3084,8 +3072,6 @@ class Plugins(Kind["types.PluginRequest", "types.PluginRequestPatch", "types.Plu
             key=idempotency_key,
         )
         return result
-
-    send_module = upload_module  # the former name
 
     def list_states(self) -> types.PluginStates:
         """Show the status of each plugin on all nodes, and how much time it takes."""
@@ -3666,8 +3652,6 @@ class Semaphores(Kind["types.SemaphoreRequest", "types.SemaphoreRequestPatch", "
         result: types.SemaphoresUse = self._asks("GET", "/api/v1/semaphores/-/usage")
         return result
 
-    use_of = usage  # the former name
-
 
 class Sql(Asking):
     """The methods of `client.sql`."""
@@ -3773,8 +3757,6 @@ class Targets(Kind["types.TargetRequest", "types.TargetRequestPatch", "types.Tar
             "GET", "/api/v1/targets/-/usage", {"target": target, "namespace": namespace}
         )
         return result
-
-    use_of = usage  # the former name
 
     def switch(
         self,
@@ -4049,8 +4031,6 @@ class Vaults(Kind["types.VaultRequest", "types.VaultRequestPatch", "types.Vault"
             "GET", "/api/v1/vaults/-/answers", {"name": name}
         )
         return result
-
-    ask = test  # the former name
 
 
 class Work(Asking):

@@ -741,8 +741,6 @@ class BackupStatus(TypedDict):
     """Whether the backup holds `secrets.key`, encrypted for a recovery key."""
     error: str
     """The error that has stopped the backup from progressing, if any."""
-    fault: str
-    """Former name of `error`."""
 
 
 class BalanceBatch(TypedDict):
@@ -1195,8 +1193,6 @@ class BudgetState(TypedDict):
     """State of the budget: kept (within budget), nearly spent, will be exceeded or exceeded."""
     summary: str
     """A summary in plain English."""
-    words: str
-    """Former name of `summary`."""
     filters: AttributionFilters
 
 
@@ -1409,8 +1405,6 @@ class Calibration(TypedDict):
     """
     summary: str
     """A summary in plain English."""
-    words: str
-    """Former name of `summary`."""
 
 
 class RunRequest(TypedDict):
@@ -1451,8 +1445,6 @@ class Canary(TypedDict):
     is_worse: bool
     summary: str
     """A plain-language summary of the comparison so far."""
-    words: str
-    """Former name of `summary`."""
     trial: TrialSchedules | None
     """Set if the canary tries another time. `before` and `new` are then the runs at each time."""
 
@@ -1744,8 +1736,6 @@ class Change(TypedDict):
 
     resource: str
     """The job or resource, as kind/namespace/name."""
-    thing: str
-    """Former name of `resource`."""
     result: Literal["created", "updated", "deleted"]
 
 
@@ -2112,8 +2102,6 @@ class ClusterPlan(TypedDict):
     changes: list[Change]
     error: str
     """Why the changes are unknown or would be refused."""
-    fault: str
-    """Former name of `error`."""
     refused: bool
     """Whether the push would fail on this cluster."""
 
@@ -2730,8 +2718,6 @@ class CostCause(TypedDict):
     change: float
     summary: str
     """A summary in plain English."""
-    words: str
-    """Former name of `summary`."""
 
 
 class CostOfDay(TypedDict):
@@ -2752,8 +2738,6 @@ class CostReason(TypedDict):
     change: float
     summary: str
     """A summary in plain English."""
-    words: str
-    """Former name of `summary`."""
     causes: list[CostCause]
 
 
@@ -3111,8 +3095,6 @@ class DepotStatus(TypedDict):
     size_bytes: int
     error: str
     """The error that prevents attempts from being archived, if any."""
-    fault: str
-    """Former name of `error`."""
 
 
 class Detail(TypedDict):
@@ -3320,8 +3302,6 @@ class Drifted(TypedDict):
 
     resource: str
     """The job or resource, as kind/namespace/name."""
-    thing: str
-    """Former name of `resource`."""
     by: str
     """Who last changed the job or resource. Empty if it was deleted."""
     fields: NotRequired[list[DriftedField]]
@@ -4621,8 +4601,6 @@ class HistoryStatus(TypedDict):
     """The retention rules for runs, described in words."""
     backfilling: bool
     error: str | None
-    fault: str | None
-    """Former name of `error`."""
 
 
 class Hold(TypedDict):
@@ -7592,8 +7570,6 @@ class PlannedChange(TypedDict):
 
     resource: str
     """The job or resource, as kind/namespace/name."""
-    thing: str
-    """Former name of `resource`."""
     result: Literal["created", "updated", "removed"]
     path: str
     """Path of the file in the repository that defines the job or resource."""
@@ -7795,11 +7771,7 @@ class PluginState(TypedDict):
     memory: int
     """Peak memory use of any instance of the plugin, in bytes."""
     error: str
-    fault: str
-    """Former name of `error`."""
     error_at: str | None
-    fault_at: str | None
-    """Former name of `error_at`."""
     rests_until: str | None
 
 
@@ -7810,8 +7782,6 @@ class PluginStates(TypedDict):
     total: int
     unavailable_reason: str
     """Why plugins cannot run on this node. Empty if they can."""
-    lacking: str
-    """Former name of `unavailable_reason`."""
     installed: list[InstalledExtension]
 
 
@@ -7874,8 +7844,6 @@ class PolicyPreview(TypedDict):
     type: str
     summary: str
     """A summary, such as "denies 14 of 3,102 jobs"."""
-    words: str
-    """Former name of `summary`."""
     total: int
     denied: int
     excepted: int
@@ -8816,8 +8784,6 @@ class RegionConflict(TypedDict):
     conflict: str
     resource: str
     """Key of the affected job or resource, such as job/default/backup."""
-    thing: str
-    """Former name of `resource`."""
     state: str
     """State of the conflict: open (a user must resolve it), settled (resolved automatically) or
     decided (resolved by a user).
@@ -8841,8 +8807,6 @@ class RegionConflicts(TypedDict):
     open: int
     errors: dict[str, str]
     """Why a job or resource is not the same in all regions, by key. At most 1,000 entries."""
-    faults: dict[str, str]
-    """Former name of `errors`."""
 
 
 class RegionEdits(TypedDict):
@@ -8942,8 +8906,6 @@ class RegionStatus(TypedDict):
     elsewhere: dict[str, int]
     """Number of this region's jobs that currently run in other regions, by region."""
     last_seen: str | None
-    heard_at: str | None
-    """Former name of `last_seen`."""
     why: str
     """Why this cluster cannot reach the region. Empty if it can."""
 
@@ -9505,8 +9467,6 @@ class RepositoryPlan(TypedDict):
     """Whether a user must confirm the deletions."""
     errors: list[str]
     """Errors that would prevent the commit from being synced."""
-    faults: list[str]
-    """Former name of `errors`."""
     warnings: list[str]
     """Warnings from policies, and probable mistakes in the files."""
     ignored: NotRequired[list[str]]
@@ -9626,12 +9586,8 @@ class RepositoryStatus(TypedDict):
     """The latest commit that the cluster tried to sync."""
     error: str
     """Why the latest commit could not be synced."""
-    fault: str
-    """Former name of `error`."""
     resources: int
     """Number of jobs, resources and templates in the cluster that came from this repository."""
-    things: int
-    """Former name of `resources`."""
     removing: list[str]
     """Jobs and resources that the latest commit deletes, if a user must confirm this."""
     ignored: NotRequired[list[str]]
@@ -10435,8 +10391,6 @@ class Saving(TypedDict):
     """The amount that the recommendation would have saved in the analyzed days."""
     summary: str
     """A summary in plain English."""
-    words: str
-    """Former name of `summary`."""
     tested: str
     """How the recommendation performed on past runs that were not used to derive it."""
 
@@ -10614,15 +10568,9 @@ class ScalerStatus(TypedDict):
     """Number of workers needed for the runs that are currently running or waiting."""
     applied: int | None
     """The last worker count that was applied to the scaled system. Null if none was sent."""
-    told: int | None
-    """Former name of `applied`."""
     applied_at: str | None
-    told_at: str | None
-    """Former name of `applied_at`."""
     error: str
     """The error that prevents the worker count from being applied, if any."""
-    fault: str
-    """Former name of `error`."""
 
 
 class Schedule(TypedDict):
@@ -11409,12 +11357,8 @@ class SubscriptionState(TypedDict):
     """Age of the oldest waiting event, in seconds."""
     error: str
     """Why events cannot currently be delivered."""
-    fault: str
-    """Former name of `error`."""
     redelivering: bool
     """Whether a resend is in progress."""
-    again: bool
-    """Former name of `redelivering`."""
 
 
 class SubscriptionStates(TypedDict):
@@ -11437,12 +11381,8 @@ class SubscriptionStatus(TypedDict):
     """Age of the oldest waiting event, in seconds."""
     error: str
     """Why events cannot currently be delivered."""
-    fault: str
-    """Former name of `error`."""
     redelivering: bool
     """Whether a resend is in progress."""
-    again: bool
-    """Former name of `redelivering`."""
     undelivered: list[AbandonedEvent]
 
 
@@ -12433,8 +12373,6 @@ class TriggerSource(TypedDict):
     """Whether the trigger's server can be read. Null if the trigger reads from no server."""
     error: str
     """Why the trigger's server cannot be read."""
-    fault: str
-    """Former name of `error`."""
     lag: int | None
     """Number of messages waiting on the server, if the server reports it."""
     silent: str
@@ -12724,8 +12662,6 @@ class VaultTestResult(TypedDict):
     took_ms: float
     error: str
     """Why the node cannot use the vault. Empty if the login succeeded."""
-    fault: str
-    """Former name of `error`."""
 
 
 class VaultTestResults(TypedDict):
@@ -13016,8 +12952,6 @@ class Why(TypedDict):
     ]
     summary: str
     """A summary in plain English."""
-    words: str
-    """Former name of `summary`."""
     execution_id: str
     outcome: NotRequired[str | None]
     """The outcome of the fire time with its repeats: open, succeeded, failed, missed or
@@ -13034,8 +12968,6 @@ class WhyFact(TypedDict):
     at: str
     summary: str
     """A summary in plain English."""
-    words: str
-    """Former name of `summary`."""
 
 
 class Work(TypedDict):
@@ -13150,16 +13082,12 @@ class Worker(TypedDict):
     version: str
     slots: int
     """Number of commands that the worker can run concurrently."""
-    places: int
-    """Former name of `slots`."""
     running: int
     """Number of commands that the worker is running, including those you may not see."""
     runs: list[WorkerRun]
     """The first of the worker's current runs that you are allowed to see."""
     since: str | None
     last_seen: str | None
-    last_heard: str | None
-    """Former name of `last_seen`."""
     users: NotRequired[list[str]]
     """Whom commands may run as. This and the following are empty for an outdated worker."""
     modes: NotRequired[list[str]]
@@ -13757,32 +13685,3 @@ class WrittenReports(TypedDict):
     reports: list[dict[str, Any]]
     total: int
     next_cursor: str | None
-
-
-# Former names, which remain valid.
-BrokenThing = ViolatingResource
-CalledRequest = RunRequest
-ClusterKeeps = ClusterBaselineStatus
-DoneBy = DeadlineOptions
-Found = SearchResults
-GivenUp = AbandonedEvent
-ImportedThing = ImportedItem
-JobToAsk = JobCaptureRequest
-KindOfThing = ResourceKind
-MissedStretch = MissedRange
-PlayedAnswer = BinResponse
-PolicyShelf = PolicyLibrary
-ReplayPlace = ReplayState
-ReplayQuestion = ReplayMoveRequest
-Said = CommentAdded
-SetBack = TimeCorrection
-SqlQuestion = SqlRequest
-StepAnswer = StepDecision
-StepOf = StepReference
-Things = SharedDocumentsRequest
-ToPlan = JobPlanRequest
-TrainingAsked = PendingTraining
-Trouble = TroubleshootRequest
-TurnedCapture = ConvertedCapture
-VaultAnswer = VaultTestResult
-VaultAnswers = VaultTestResults

@@ -64,7 +64,7 @@ def preview(
     return {
         "policy": name,
         "type": spec.type,
-        "words": _summary(spec, denied, total, excepted),
+        "summary": _summary(spec, denied, total, excepted),
         "total": total,
         "denied": denied,
         "excepted": excepted,

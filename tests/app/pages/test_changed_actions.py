@@ -322,10 +322,10 @@ def test_a_location_is_not_taken_from_another_cluster(
     create(node.pages, "backups", "shared")
     listed = backups.list_states()
     (status,) = (row for row in listed["backups"] if row["backup"] == "shared")
-    status["fault"] = "the cluster eu writes there: take-over shared"
+    status["error"] = "the cluster eu writes there: take-over shared"
     monkeypatch.setattr(type(backups), "list_states", lambda *_: listed)
     at = node.pages.open("backups.backups")
-    status["fault"] = "the cluster us writes there: take-over shared"
+    status["error"] = "the cluster us writes there: take-over shared"
     assert_dropped(press(at, "Take over location now"))
     assert not node.requests("POST", "backups/shared/-/take-over")
 

@@ -166,7 +166,7 @@ def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: Pa
     assert EVIDENCE in unescaped_texts(app)  # the link still shows it
     press(app, "Show all")
     assert "muted" in panel_texts(app, "item")[0]
-    node.client.findings.judge("fin_1", "reopen")
+    node.client.findings.update_status("fin_1", "reopen")
 
 
 def test_a_selected_anomaly_is_acknowledged_and_not_one_that_came_later(node: PageNode) -> None:
@@ -177,7 +177,7 @@ def test_a_selected_anomaly_is_acknowledged_and_not_one_that_came_later(node: Pa
     press(dialog.checkbox("several_fin_1").check().run(), "Acknowledge 1 anomaly")
     states = [node.client.findings.read(name)["state"] for name in ("fin_1", later.id)]
     assert states == ["acknowledged", "open"]
-    node.client.findings.judge("fin_1", "reopen")
+    node.client.findings.update_status("fin_1", "reopen")
     node.client.jobs.delete(later.job_id)
 
 

@@ -172,7 +172,7 @@ def test_files_are_sent_unchanged() -> None:
         assert request.headers["Content-Type"] == "application/octet-stream"
         return ok_response(list(request.content))
 
-    assert bytes(client(echo).plugins.send_module(b"\0asm\xff")) == b"\0asm\xff"
+    assert bytes(client(echo).plugins.upload_module(b"\0asm\xff")) == b"\0asm\xff"
     assert bytes(client(echo).imports.jobs("crontab", "@daily é\n")) == "@daily é\n".encode()
 
 
@@ -193,12 +193,6 @@ def test_the_type_of_a_query_parameter_is_optional_only_in_requests() -> None:
         (parameter,) = get_args(get_type_hints(document)["parameters"])
         hint = get_type_hints(parameter, include_extras=True)["type"]
         assert (get_origin(hint) is NotRequired) == is_optional
-
-
-def test_former_names_are_aliases() -> None:
-    pauses = client(paged).pauses
-    assert pauses.jobs == pauses.create
-    assert types.KindOfThing is types.ResourceKind
 
 
 @pytest.mark.convention

@@ -34,5 +34,5 @@ def test_commands_report_the_workers_needed_and_their_jobs(run: Run, served: Ser
         line.split(":")[0]
         for line in run("cluster", "autoscaler", "status", "workers").output.splitlines()
     ]
-    assert shown[-4:] == ["needed", "told", "told_at", "fault"], "a field is shown only once"
+    assert shown[-4:] == ["needed", "applied", "applied_at", "error"]
     assert "24.00, 2 workers at most" in run("insight", "capacity", "plan", "workers").output

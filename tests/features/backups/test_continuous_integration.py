@@ -43,7 +43,7 @@ async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path
         await node.add("first")
         await node.run("first")
         status = await node.look()
-        assert (status["state"], status["fault"]) == ("kept", "")
+        assert (status["state"], status["error"]) == ("kept", "")
         await node.add("second")
         between_us = node.api_node.store.view.now_us
         digest = node.api_node.plugins.files.store(plugin())
@@ -110,13 +110,13 @@ async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> N
         await node.add("third")
         status = await node.now()
         assert status["state"] == "failing"
-        assert "damaged" in status["fault"]
+        assert "damaged" in status["error"]
 
 
 async def test_a_directory_outside_backup_folders_is_rejected(tmp_path: Path) -> None:
     async with node_with_backup(tmp_path, place="/srv/elsewhere") as node:
         status = await node.look()
-        assert "cluster.backup_folders" in status["fault"]
+        assert "cluster.backup_folders" in status["error"]
         (alarm,) = backup_alarms(node.api_node.store.view, node.api_node.clock.now_us(), uptime_s=0)
         assert alarm.message.startswith("backup night is failing")
 
@@ -139,14 +139,14 @@ async def test_a_symlink_loop_shows_in_the_status(tmp_path):
     async with node_with_backup(tmp_path, place=str(tmp_path / "loop")) as node:
         status = await node.look()
     assert status["state"] == "failing"
-    assert "loop" in status["fault"]
+    assert "loop" in status["error"]
 
 
 async def test_an_unexpected_error_shows_in_the_status(tmp_path, monkeypatch):
     monkeypatch.setattr("app.features.backups.writer._recreate_directory", lambda _: 1 / 0)
     async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
         status = await node.look()
-    assert (status["state"], status["fault"]) == ("failing", "ZeroDivisionError: division by zero")
+    assert (status["state"], status["error"]) == ("failing", "ZeroDivisionError: division by zero")
 
 
 async def test_leaders_that_never_finish_a_snapshot_keep_the_backup_current(tmp_path):

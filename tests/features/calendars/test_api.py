@@ -91,7 +91,7 @@ async def test_why_endpoint_names_the_holiday(api_node: ApiNode, client: httpx.A
     response = await client.get("/api/v1/jobs/default/daily/why?at=2037-12-25T08:00:00Z")
     data = response.json()["data"]
     assert data["verdict"] == "closed"
-    assert "munich is closed (Christmas Day)" in data["words"]
+    assert "munich is closed (Christmas Day)" in data["summary"]
 
 
 @pytest.mark.usefixtures("late_december")

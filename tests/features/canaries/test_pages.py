@@ -19,7 +19,7 @@ def test_canary_is_compared_and_promoted_with_a_reason(module_pages: Pages, modu
     at = module_pages.open("jobs.job", id=job)
     assert "Version 2 handles 20 % of the runs" in texts(at)
     assert "50 % after 30 good runs" in texts(at)
-    assert client.jobs.read_canary(job)["words"] in texts(at).replace("\\", "")
+    assert client.jobs.read_canary(job)["summary"] in texts(at).replace("\\", "")
     press(at, "Raise to 50 %")
     assert client.jobs.read_canary(job)["percent"] == 50
     at.text_input(key="canary_reason").set_value("looks good")

@@ -105,7 +105,7 @@ def columns(db: duckdb.DuckDBPyConnection, table: str) -> list[str]:
 def has_moved(node: Node) -> bool:
     """Return whether a node lists attempts in cold storage and has no local export of them."""
     state = node.request("GET", "/api/v1/depots/old/-/status")
-    assert state["fault"] == "", state
+    assert state["error"] == "", state
     return state["attempts"] > 0 and not [*(node.data_dir / "export").glob("attempts/d=*")]
 
 

@@ -77,7 +77,7 @@ async def test_unusable_cold_storage_reports_an_error_and_loses_nothing(tmp_path
         await node.run("nightly")
         await node.depots.move_due_history()
         state = await node.read("/api/v1/depots/old/-/status")
-        assert "cluster.backup_folders" in state["fault"]
+        assert "cluster.backup_folders" in state["error"]
         assert node.attempts() == 1
 
 

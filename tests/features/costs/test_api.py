@@ -58,7 +58,7 @@ async def test_runs_have_no_cost_until_a_price_covers_them(
         assert (entry["name"], entry["cost"], entry["percentage"]) == (name, 0.75, 100)
 
     (reason,) = (await get_cost(client, "reasons"))["reasons"]
-    assert (reason["change"], reason["words"]) == (0.75, "ran 3 times, and not at all before")
+    assert (reason["change"], reason["summary"]) == (0.75, "ran 3 times, and not at all before")
 
     await post_ok(client, "budgets", {"name": "tight", "amount": 0.5, "jobs": ["orders"]})
     (budget,) = (await get_cost(client, "budgets"))["budgets"]
@@ -152,7 +152,7 @@ async def test_price_is_calibrated_against_a_bill(
         return await get_cost(client, "calibration", rate=rate, billed=str(billed), **span)
 
     calibration = await beside(computed * 1.5)
-    assert calibration["words"].endswith("50 % too low")
+    assert calibration["summary"].endswith("50 % too low")
     assert calibration["suggested_discount"] == pytest.approx(-35)
     changed = await client.patch("/api/v1/rates/cloud", json={"discount": -35})
     assert changed.is_success, changed.text

@@ -34,7 +34,7 @@ def test_oversized_container_gets_a_smaller_memory_recommendation() -> None:
             trace = orjson.dumps([["request", 1, {}], ["response", 9, {"memory": used}]]).decode()
             history.db.execute("UPDATE attempts SET trace = ?", [trace])
             savings = recommend_savings(CostSource(view, history, rates), NOW)["savings"]
-            assert [saving["words"] for saving in savings] == expected
+            assert [saving["summary"] for saving in savings] == expected
             # Over 53 hours, memory is a quarter of the cost, and 13/16 of that is saved.
             assert [saving["saves"] for saving in savings] == [0.43] * len(expected)
     finally:

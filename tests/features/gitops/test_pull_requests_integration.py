@@ -198,7 +198,7 @@ async def test_drift_is_proposed_as_a_pull_request_field_by_field(
             "schedule": ("@daily", "@hourly", "anonymous"),
             "description": ("", "@ann's", "anonymous"),
         }
-        assert (c["thing"], c["fields"]) == ("job/default/c", [])
+        assert (c["resource"], c["fields"]) == ("job/default/c", [])
         await project.look()
         await project.look()
         (pull,) = project.server.ask("GET", f"{project.path}/pulls?state=open")

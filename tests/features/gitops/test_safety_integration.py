@@ -41,12 +41,12 @@ async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
     ]
     async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"all.yaml": "---\n".join(documents), "b.yaml": job("b")})
-        assert (await keeper.look())["things"] == 8
+        assert (await keeper.look())["resources"] == 8
         commit = forge.commit({"all.yaml": None, "b.yaml": None})
         await keeper.post("triggers", {"name": "manual", "job": "b"})
         await keeper.now()
         await keeper.post("repositories/ops/-/sync", {"agreed": commit})
-        error = (await keeper.look())["fault"]
+        error = (await keeper.look())["error"]
         assert error.startswith("job/default/b: cannot be removed: the trigger default/manual")
         assert (keeper.jobs(), keeper.api_node.store.view.resources("semaphore")) == ({"b"}, [])
         await keeper.client.delete("/api/v1/triggers/manual")
@@ -57,7 +57,7 @@ async def test_a_hold_must_match_something_in_the_cluster_or_the_commit(tmp_path
     hold = "kind: hold\nname: case\njobs: [a]\n"
     async with synced_repository(tmp_path, namespaces=["*"]) as (forge, keeper):
         forge.commit({"hold.yaml": hold})
-        assert "hold.yaml: case.jobs: nothing matches" in (await keeper.look())["fault"]
+        assert "hold.yaml: case.jobs: nothing matches" in (await keeper.look())["error"]
         forge.commit({"a.yaml": job("a")})
         assert (await keeper.now())["state"] == "synced"
 
@@ -71,7 +71,7 @@ async def test_a_mistyped_or_linked_file_fails_the_sync_and_deletes_nothing(tmp_
         forge.commit({"a.yaml": job("a").replace("kind", "Kind"), "c.yaml": job("c", apiVersion=1)})
         status = await keeper.now()
         assert (status["state"], keeper.jobs()) == ("failing", {"a", "b", "c"})
-        assert all(f"{name}.yaml: " in status["fault"] for name in "abc")
+        assert all(f"{name}.yaml: " in status["error"] for name in "abc")
 
 
 async def test_links_and_jobs_without_a_kind_are_skipped_unless_they_hide_a_deletion(tmp_path):
@@ -128,7 +128,7 @@ async def test_a_job_cannot_be_defined_in_two_files_or_repositories(tmp_path):
         forge.commit({"first/b.yaml": job("a", "@hourly")})
         assert (
             "first/b.yaml: job/default/a is already defined in first/a.yaml"
-            in (await keeper.now())["fault"]
+            in (await keeper.now())["error"]
         )
         forge.commit({"first/b.yaml": None, "second/a.yaml": job("a", "@hourly")})
         second = {"name": "two", "url": "/jobs.git", "connection": "forge", "path": "second"}

@@ -38,7 +38,7 @@ async def test_commits_create_change_and_remove_resources(tmp_path: Path) -> Non
             {"a.yaml": job("a") + "---\n" + job("b"), "s.yml": rule, "p.yaml": pod}
         )
         status = await keeper.look()
-        assert (status["state"], status["commit"], status["things"]) == ("synced", commit, 3)
+        assert (status["state"], status["commit"], status["resources"]) == ("synced", commit, 3)
         assert keeper.jobs() == {"a", "b"}
         forge.commit({"a.yaml": job("a", "@hourly")})
         await keeper.now()
@@ -55,7 +55,7 @@ async def test_drift_is_reported_and_reverted(tmp_path: Path) -> None:
         response = await keeper.client.put("/api/v1/jobs/default/a", json=edited)
         assert response.is_success, response.text
         await keeper.client.delete("/api/v1/jobs/default/b")
-        assert {drift["thing"] for drift in (await keeper.status())["drifted"]} == {
+        assert {drift["resource"] for drift in (await keeper.status())["drifted"]} == {
             "job/default/a",
             "job/default/b",
         }
@@ -92,12 +92,12 @@ async def test_an_invalid_commit_changes_nothing_and_reports_the_error(tmp_path:
         forge.commit({"a.yaml": job("a", "@hourly"), "b.yaml": "kind: jbo\nname: b\n"})
         status = await keeper.now()
         assert (status["state"], status["commit"]) == ("failing", good)
-        assert "b.yaml" in status["fault"]
+        assert "b.yaml" in status["error"]
         assert [stored.spec.schedule for stored in keeper.api_node.store.view.jobs()] == ["@daily"]
         forge.commit({"b.yaml": job("b", "every now and then")})
-        assert "b.yaml: b.schedule" in (await keeper.now())["fault"]
+        assert "b.yaml: b.schedule" in (await keeper.now())["error"]
         forge.commit({"b.yaml": job("b", namespace="finance")})
-        assert "finance" in (await keeper.now())["fault"], "it is none of its namespaces"
+        assert "finance" in (await keeper.now())["error"], "it is none of its namespaces"
         forge.commit({"b.yaml": None})
         assert (await keeper.now())["state"] == "synced"
 
@@ -107,7 +107,7 @@ async def test_only_commits_signed_by_an_allowed_signer_are_applied(tmp_path: Pa
     signers = f"ann@example.com {key.with_suffix('.pub').read_text()}"
     async with synced_repository(tmp_path, signers=signers) as (forge, keeper):
         forge.commit({"a.yaml": job("a")})
-        assert "signed by none" in (await keeper.look())["fault"]
+        assert "signed by none" in (await keeper.look())["error"]
         assert not keeper.jobs()
         forge.git("config", "gpg.format", "ssh")
         forge.git("config", "user.signingkey", str(key))
@@ -138,7 +138,7 @@ async def test_ssh_sync_verifies_the_host_key(tmp_path: Path) -> None:
             )
             assert response.is_success, response.text
             forge.commit({"b.yaml": job("b")})
-            assert "verification failed" in (await keeper.now())["fault"]
+            assert "verification failed" in (await keeper.now())["error"]
     finally:
         host.stop()
 
@@ -169,7 +169,7 @@ async def test_a_failed_login_is_reported_without_the_token(tmp_path: Path) -> N
         await keeper.client.put("/api/v1/connections/forge", json=wrong)
         status = await keeper.look()
         assert status["state"] == "failing"
-        assert "wr0ng" not in status["fault"]
+        assert "wr0ng" not in status["error"]
 
 
 @pytest.mark.parametrize("seed", range(2))

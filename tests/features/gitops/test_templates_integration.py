@@ -42,8 +42,8 @@ def url_of(node):
 async def plan_of(node):
     response = await node.client.get("/api/v1/repositories/ops/-/plan")
     plan = response.json()["data"]
-    assert plan["faults"] == []
-    return {change["thing"]: change for change in plan["changes"]}
+    assert plan["errors"] == []
+    return {change["resource"]: change for change in plan["changes"]}
 
 
 async def test_a_commit_publishes_a_template_and_another_upgrades_its_job(tmp_path):

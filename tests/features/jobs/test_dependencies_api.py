@@ -50,7 +50,7 @@ async def test_runs_and_jobs_report_their_dependencies_and_dependents(pair: Pair
     explanation = (await client.get(f"/api/v1/jobs/{ids[0]}/why", params={"at": fire_time})).json()[
         "data"
     ]
-    assert f"Waits for default/extract of {fire_time}, until " in explanation["words"]
+    assert f"Waits for default/extract of {fire_time}, until " in explanation["summary"]
     api_node.finish(run)
     api_node.begin(waiting.id)
     assert view.open_executions(ids[0])[0].started_us
@@ -72,15 +72,15 @@ async def test_a_future_fire_time_is_explained_with_its_dependencies(pair, condi
     jobs = [job("extract", enabled=True), job("report", dependencies=dependencies, enabled=True)]
     await post_ok(client, "jobs/apply", {"jobs": jobs})
     before = await explain_next_fire(client, "default/report")
-    assert before["words"] == "Will run if its dependencies (default/extract) are met"
+    assert before["summary"] == "Will run if its dependencies (default/extract) are met"
     await post_ok(client, "pauses", {"scope": "job:default/extract"})
     paused = await explain_next_fire(client, "default/report")
     assert paused["verdict"] == verdict
-    assert ("will not run (paused by" in paused["words"]) == (verdict == "skipped")
+    assert ("will not run (paused by" in paused["summary"]) == (verdict == "skipped")
     await post_ok(client, "jobs/default/extract/disable", {})
     after = await explain_next_fire(client, "default/report")
     assert after["verdict"] == verdict
-    assert ("the job is disabled" in after["words"]) == (verdict == "skipped")
+    assert ("the job is disabled" in after["summary"]) == (verdict == "skipped")
 
 
 async def test_an_explanation_does_not_reveal_the_state_of_a_hidden_dependency(tmp_path):
@@ -91,9 +91,9 @@ async def test_an_explanation_does_not_reveal_the_state_of_a_hidden_dependency(t
         await post_ok(client, "jobs", report, headers=root)
         key = await issue_key(client, "dev", ["developer"], "mine")
         full = await explain_next_fire(client, "mine/report", headers=root)
-        assert full["words"].startswith("Will not run: dependencies: theirs/close")
+        assert full["summary"].startswith("Will not run: dependencies: theirs/close")
         limited = await explain_next_fire(client, "mine/report", headers=key)
-        assert limited["words"] == "Will run if its dependencies (theirs/close) are met"
+        assert limited["summary"] == "Will run if its dependencies (theirs/close) are met"
 
 
 async def test_jobs_are_applied_in_any_order_and_cycles_are_rejected(pair: Pair) -> None:

@@ -351,7 +351,7 @@ def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
         node.client.jobs.start_backfill(
             job["id"], {"from": AT, "until": "2026-11-27T00:00:00Z", "which": "all"}
         )
-        node.client.pauses.jobs({"scope": f"job:{job['id']}"})
+        node.client.pauses.create({"scope": f"job:{job['id']}"})
     assert table_of(node.pages.open("jobs.jobs", jobs_state="paused", ns="east"), "pauses")[
         "Scope"
     ] == ["east/held"]

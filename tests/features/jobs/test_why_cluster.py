@@ -62,7 +62,7 @@ def test_every_node_reports_the_wait_for_a_slot(nodes):
                 if run["job_id"] in jobs
             )
             return sorted(
-                node.request("GET", f"/api/v1/jobs/{path}")["words"][:16] for path in paths
+                node.request("GET", f"/api/v1/jobs/{path}")["summary"][:16] for path in paths
             )
 
         expected = ["Running: attempt", "Running: attempt", "Waits for a slot"]

@@ -118,7 +118,7 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
 def rest_client(served: ServedNode) -> Iterator[ApiClient]:
     with closing(ApiClient(served.url)) as client:
         client.jobs.create(JOB)
-        client.pauses.jobs({"scope": "namespace:other"})
+        client.pauses.create({"scope": "namespace:other"})
         yield client
 
 
@@ -280,7 +280,7 @@ def test_prompt_injection_in_stored_text_is_returned_as_data(
     rest_client.jobs.create(
         JOB | {"name": "odd", "description": PROMPT_INJECTION, "tags": {"note": "yes"}}
     )
-    rest_client.pauses.jobs({"scope": "job:default/odd", "note": PROMPT_INJECTION})
+    rest_client.pauses.create({"scope": "job:default/odd", "note": PROMPT_INJECTION})
     before = served.api_node.store.index
     for name, arguments in (
         ("list_jobs", {"text": "odd"}),

@@ -109,13 +109,13 @@ async def test_why_explains_the_outcome_of_each_fire_time(
     assert api_node.history.wait_for(api_node.store.index, 60)
     good, bad, missed = [await why(client, fires[number]) for number in (0, 1, 3)]
     assert (good["verdict"], good["execution_id"]) == ("ran", begun[0])
-    assert "1 attempt on chronos-1: success" in good["words"]
-    assert "failed: its attempt failed" in bad["words"]
+    assert "1 attempt on chronos-1: success" in good["summary"]
+    assert "failed: its attempt failed" in bad["summary"]
     assert (missed["verdict"], missed["after"]) == ("skipped", rfc3339(fires[4]))
-    assert "missed: 3 fire times (one of 3 fire times" in missed["words"]
+    assert "missed: 3 fire times (one of 3 fire times" in missed["summary"]
     planned = await why(client, fires[6])
     assert planned["verdict"] == "planned"
-    assert planned["facts"][0]["words"] == "version 1 created by anonymous"
+    assert planned["facts"][0]["summary"] == "version 1 created by anonymous"
     assert (await why(client, fires[6] + 1))["verdict"] == "no_fire_time"
 
 
@@ -130,7 +130,7 @@ async def test_why_explains_a_fire_time_queued_behind_an_earlier_run(
     assert api_node.history.wait_for(api_node.store.index, 60)
     waits = await why(client, first + 2 * HOUR)
     assert waits["verdict"] == "undecided"
-    assert waits["words"].startswith("Queued: missed runs")
+    assert waits["summary"].startswith("Queued: missed runs")
 
 
 async def test_why_explains_paused_disabled_and_not_yet_created_jobs(
@@ -144,25 +144,25 @@ async def test_why_explains_paused_disabled_and_not_yet_created_jobs(
     assert api_node.history.wait_for(api_node.store.index, 60)
     paused = await why(client, first)
     assert paused["verdict"] == "paused"
-    assert "paused by anonymous (namespace:default): moving house" in paused["words"]
+    assert "paused by anonymous (namespace:default): moving house" in paused["summary"]
     before = await why(client, "2020-01-01T00:00:00Z")
     assert before["verdict"] == "not_created"
-    assert "created at" in before["words"]
+    assert "created at" in before["summary"]
     await client.post("/api/v1/jobs/default/hourly/disable")
     assert api_node.history.wait_for(api_node.store.index, 60)
     off = await why(client, first)
     assert off["verdict"] == "disabled"
-    assert off["words"].startswith("Will not run: ")
-    assert "by anonymous" in off["words"]
-    assert "disabled" not in before["words"]
-    assert "The job is disabled now" in (await why(client, "2020-01-01T00:00:00Z"))["words"]
+    assert off["summary"].startswith("Will not run: ")
+    assert "by anonymous" in off["summary"]
+    assert "disabled" not in before["summary"]
+    assert "The job is disabled now" in (await why(client, "2020-01-01T00:00:00Z"))["summary"]
 
 
 async def test_why_names_the_start_or_end_date_that_excludes_a_time(client) -> None:
     await created(client, starts_at="2040-01-01T00:00:00Z", ends_at="2041-01-01T00:00:00Z")
     early, late = [await why(client, f"{year}-06-01T00:00:00Z") for year in (2039, 2041)]
-    assert early["words"] == "Will not run: the job's starts_at is 2040-01-01T00:00:00Z"
-    assert late["words"] == "Will not run: the job's ends_at is 2041-01-01T00:00:00Z"
+    assert early["summary"] == "Will not run: the job's starts_at is 2040-01-01T00:00:00Z"
+    assert late["summary"] == "Will not run: the job's ends_at is 2041-01-01T00:00:00Z"
 
 
 async def test_why_defaults_to_the_latest_fire_time(
@@ -188,7 +188,7 @@ async def test_a_fire_time_undecided_before_an_edit_is_superseded(
     assert api_node.history.wait_for(api_node.store.index, 60)
     explanation = await why(client, start // 1_000_000 * 1_000_000 + 5_000_000)
     assert explanation["verdict"] == "superseded"
-    assert "version 2 by anonymous came before it was decided" in explanation["words"]
+    assert "version 2 by anonymous came before it was decided" in explanation["summary"]
 
 
 async def test_why_explains_skipped_ranges_and_backfilled_fire_times(
@@ -216,4 +216,4 @@ async def test_why_explains_skipped_ranges_and_backfilled_fire_times(
     assert api_node.history.wait_for(api_node.store.index, 60)
     filled = await why(client, first + HOUR)
     assert filled["verdict"] == "skipped"
-    assert filled["words"].endswith("; a backfill ran it later: success")
+    assert filled["summary"].endswith("; a backfill ran it later: success")

@@ -228,7 +228,7 @@ async def test_a_node_without_wasmtime_follows_on_error(
     refused = await client.post("/api/v1/jobs", json=JOB)
     assert "wasmtime is not installed here" in refused.text
     status = (await client.get(f"{PATH}/-/status")).json()["data"]
-    assert status["lacking"] == api_node.plugins.unavailable_reason
+    assert status["unavailable_reason"] == api_node.plugins.unavailable_reason
     api_node.plugins.unavailable_reason = ""
     request = await begin_attempt(api_node, client)
     digest = status["plugins"][0]["module"]

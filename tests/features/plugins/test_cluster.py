@@ -73,7 +73,7 @@ def test_a_hanging_plugin_blocks_no_other_job_and_is_suspended(
         lambda: (current := state(node, "endless"))["state"] == "resting" and current,
         what="it rests",
     )
-    assert "did not finish within 200 ms" in status["fault"]
+    assert "did not finish within 200 ms" in status["error"]
     # On a busy machine the first pause can be over already. The next failure starts a longer one.
     wait_for(lambda: "temporarily paused" in run_job(node, "stuck-0")["error"], what="a pause")
     node.request("PATCH", "/api/v1/plugins/endless", json={"on_error": "ignore"})

@@ -50,7 +50,7 @@ async def test_the_exists_operator_matches_only_explicitly_set_fields(
     await client.post(JOBS, json=job("said", timeout="5m"))
     preview = (await client.post(f"{POLICIES}/-/preview", json=SECURITY)).json()["data"]
     assert [item["name"] for item in preview["first"]] == ["default/silent"]
-    assert preview["words"].startswith("denies 1 of 2 jobs")
+    assert preview["summary"].startswith("denies 1 of 2 jobs")
     await client.post(POLICIES, json=SECURITY)
     path = f"{JOBS}/default/silent"
     # Writing back the response does not mark default values as explicitly set.
@@ -149,7 +149,7 @@ async def test_the_next_run_skips_hours_that_a_policy_denies(
     }
     response = await client.get(f"{JOBS}/default/at-nine/why", params={"at": coming[0]["utc"]})
     expected = "Will not run: policy office-hours: Nothing runs by day"
-    assert (response.json()["data"]["verdict"], response.json()["data"]["words"]) == (
+    assert (response.json()["data"]["verdict"], response.json()["data"]["summary"]) == (
         "skipped",
         expected,
     )

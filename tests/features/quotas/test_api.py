@@ -64,7 +64,7 @@ async def test_why_names_the_holder_of_the_semaphore(pair: Pair) -> None:
     explanation = (await client.get(f"/api/v1/jobs/{jobs[1]['id']}/why", params=params)).json()[
         "data"
     ]
-    assert explanation["words"] == "Waits for the semaphore default/db"
+    assert explanation["summary"] == "Waits for the semaphore default/db"
     assert f"default/a holds a permit of default/db ({holder})" in str(explanation["facts"])
 
 

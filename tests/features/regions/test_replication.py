@@ -162,13 +162,13 @@ async def test_a_job_with_an_inline_secret_is_reported_and_not_replicated(tmp_pa
         await eu.write("POST", "jobs", job(webhook=secret))
         await eu.write("POST", "jobs", job(name="b", calendar="", semaphores=[]))
         await us.until("jobs/default/b", bool)
-        listing = await eu.until("regions/-/conflicts", lambda data: data["faults"])
+        listing = await eu.until("regions/-/conflicts", lambda data: data["errors"])
         reason = "the job is not replicated to other regions because it contains a secret"
-        assert listing["faults"] == {"job/default/a": f"{reason}: webhook.headers.X-Token"}
+        assert listing["errors"] == {"job/default/a": f"{reason}: webhook.headers.X-Token"}
         assert not await us.read("jobs/default/a")
         await eu.write("PATCH", "jobs/default/a", {"webhook": {"headers": None}})
         await us.until("jobs/default/a", bool)
-        await eu.until("regions/-/conflicts", lambda data: not data["faults"])
+        await eu.until("regions/-/conflicts", lambda data: not data["errors"])
 
 
 @pytest.mark.slow

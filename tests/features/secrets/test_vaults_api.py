@@ -80,7 +80,7 @@ async def test_the_connection_check_reports_each_vaults_error(
     await client.post(VAULTS, json=vault | {"name": "strange", "password": "canary-wrong"})
     await client.post(VAULTS, json=vault | {"name": "unset", "password": "${env:NO_TOKEN}"})
     checks = (await client.get(f"{VAULTS}/-/answers")).json()["data"]["vaults"]
-    errors = {check["vault"]: check["fault"] for check in checks}
+    errors = {check["vault"]: check["error"] for check in checks}
     assert errors["good"] == ""
     assert errors["strange"] == "the login is refused: Unauthorized"
     assert "dispatcher.secrets.env of this node does not list NO_TOKEN" in errors["unset"]

@@ -158,7 +158,7 @@ async def test_an_unavailable_subscriber_delays_no_other_and_catches_up(
         await send(client, *((n, n) for n in range(50)))
         await wait_for_events(program, "/there", 50)
         failing = await status(client, "away", lambda data: data["state"] == "failing")
-        assert "503" in failing["fault"]
+        assert "503" in failing["error"]
         program.answer = lambda *_: 200
         received = await wait_for_events(program, "/away", 50)
         assert {event["data"] for event in received} == {*range(50)}
@@ -244,8 +244,8 @@ async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tm
             patch.setattr(delivery.Delivery, "_read_more", lambda *_: 1 / 0)
             await subscribe(client, "crm", program.url)
             failing = await status(client, "crm", lambda data: data["state"] == "failing")
-            assert failing["fault"] == "ZeroDivisionError: division by zero"
-        await status(client, "crm", lambda data: not data["fault"])
+            assert failing["error"] == "ZeroDivisionError: division by zero"
+        await status(client, "crm", lambda data: not data["error"])
 
 
 async def resend(client: httpx.AsyncClient, since_us: int | None = None) -> None:

@@ -165,7 +165,7 @@ async def test_an_unreadable_source_raises_an_alarm_without_secrets(tmp_path: Pa
             assert not [*states.alarms()]
             (source,) = (await client.get("/api/v1/triggers/-/sources")).json()["data"]["sources"]
             assert (source["trigger"], source["up"]) == ("default/t", False)
-            assert "may not read it" in source["fault"]
+            assert "may not read it" in source["error"]
             clock.pass_(GRACE_US)
             (alarm,) = states.alarms()
             assert [alarm.namespace for alarm in states.alarms()] == ["default"]

@@ -117,7 +117,7 @@ def test_the_plan_shows_a_missed_deadline(module_pages: Pages) -> None:
     workflow = module_pages.client.workflows.create(document)
     at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS, by="06:00")
     assert "10m late" in unescaped_texts(at)
-    module_pages.client.pauses.jobs({"scope": "job:default/late"})
+    module_pages.client.pauses.create({"scope": "job:default/late"})
     at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS, by="06:00")
     assert any("paused by" in warning.value for warning in at.warning)
 

@@ -41,7 +41,7 @@ def wait_until_verified(node, name, before=None):
         return status["checked_at"] != before and status
 
     status = wait_for(verified, what=f"the backup {name} is verified")
-    assert (status["state"], status["fault"]) == ("kept", "")
+    assert (status["state"], status["error"]) == ("kept", "")
     return status
 
 
