@@ -241,8 +241,3 @@ def result_with_band(
         high=expected + half,
         score=score,
     )
-
-
-# Names that extensions written for release 0.1.0 import.
-Judgement = DetectorResult
-banded = result_with_band

@@ -16,7 +16,7 @@ from importlib.metadata import EntryPoint, entry_points
 from typing import Any, Final, NamedTuple
 
 from engine.core.errors import ChronosError
-from engine.core.version import EXTENSIONS_VERSION, VERSION
+from engine.core.version import VERSION
 
 PREFIX: Final = "chronos."
 DISTRIBUTION_NAME: Final = "chronos-cron"
@@ -126,10 +126,7 @@ def _check_version(point: EntryPoint) -> None:
 
     for requirement in map(Requirement, requirements):
         holds = requirement.marker is None or requirement.marker.evaluate({"extra": ""})
-        is_supported = any(
-            requirement.specifier.contains(version, prereleases=True)
-            for version in (VERSION, EXTENSIONS_VERSION)
-        )
+        is_supported = requirement.specifier.contains(VERSION, prereleases=True)
         if holds and requirement.name == DISTRIBUTION_NAME and not is_supported:
             raise UnusableExtension(
                 f"requires {DISTRIBUTION_NAME} {requirement.specifier}, "

@@ -135,7 +135,3 @@ class AsyncDispatcher(ABC):
             self._ended.append(result)
             if len(self._ended) == 1:
                 self._reactor.wake()
-
-
-# Names that extensions written for release 0.1.0 import.
-Looped = AsyncDispatcher

@@ -160,9 +160,3 @@ def event_from_message(message: SourceMessage, protocol: str, topic: str, now: s
     with suppress(InvalidDocument):
         return complete(data_of(message.kind, message.body, binding))
     return complete(data_of("text/plain", message.body, binding))  # it wrongly claims to be JSON
-
-
-# Names that extensions written for release 0.1.0 import.
-Came = SourceMessage
-Portion = BatchSizer
-Wanted = SourceConfig

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from packaging.version import Version
 
-from engine.core.version import EXTENSIONS_VERSION, VERSION
+from engine.core.version import VERSION
 from tests.kit.cluster import ROOT
 from tests.kit.releases import FOLDER
 
@@ -39,10 +39,6 @@ def test_only_a_release_has_the_version_of_a_release():
 def test_the_version_is_later_than_every_recorded_release():
     releases = [path.parent.name.partition("-")[0] for path in FOLDER.glob("*/commit")]
     assert Version(VERSION) > max(map(Version, releases))
-
-
-def test_a_node_accepts_packages_written_from_earlier_examples():
-    assert EXTENSIONS_VERSION.startswith("0.1."), "they require chronos-cron>=0.1,<0.2"
 
 
 @pytest.mark.parametrize("program", ["chronos", "chronosctl"])

@@ -184,7 +184,3 @@ class StoreHttpClient:
 def _describe_error(host: str, response: StoreResponse) -> str:
     detail = f": {response.reason}" if response.reason else ""
     return f"{host} answered HTTP {response.status}{detail}"
-
-
-# Names that extensions written for release 0.1.0 import.
-NoSecret = SecretUnavailable

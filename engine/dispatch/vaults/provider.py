@@ -158,8 +158,3 @@ def stringify_fields(value: Mapping[str, Any]) -> dict[str, str]:
 def fields_as_json(fields: Mapping[str, str]) -> str:
     """Serialize a secret's fields as a JSON object."""
     return json.dumps(fields, ensure_ascii=False)
-
-
-# Names that extensions written for release 0.1.0 import.
-Found = FetchedSecret
-found_in = secret_from_text

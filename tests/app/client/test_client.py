@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 
 
@@ -28,7 +28,7 @@ def script() -> Script:
 
 
 @pytest.fixture
-def client(script: Script) -> Iterator[Client]:
+def client(script: Script) -> Iterator[ApiClient]:
     class Handler(BaseHTTPRequestHandler):
         def answer(self) -> None:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
@@ -51,7 +51,7 @@ def client(script: Script) -> Iterator[Client]:
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    opened = Client(f"http://127.0.0.1:{server.server_address[1]}/", "key-1", timeout_s=5)
+    opened = ApiClient(f"http://127.0.0.1:{server.server_address[1]}/", "key-1", timeout_s=5)
     yield opened
     opened.close()
     server.shutdown()
@@ -62,20 +62,20 @@ def ok_response(data: Any) -> tuple[int, Any]:
     return 200, {"success": True, "data": data, "error": None}
 
 
-def test_result_is_the_data_of_the_envelope(client: Client, script: Script) -> None:
+def test_result_is_the_data_of_the_envelope(client: ApiClient, script: Script) -> None:
     script.answers = [ok_response({"jobs": [], "total": 0})]
-    assert client.jobs(q="a b", namespace=None) == {"jobs": [], "total": 0}
+    assert client.jobs.list(q="a b", namespace=None) == {"jobs": [], "total": 0}
     method, path, headers, _ = script.asked[0]
     assert (method, path) == ("GET", "/api/v1/jobs?q=a+b")
     assert headers["Authorization"] == "Bearer key-1"
 
 
-def test_api_error_carries_code_status_and_details(client: Client, script: Script) -> None:
+def test_api_error_carries_code_status_and_details(client: ApiClient, script: Script) -> None:
     details = [{"field": "name", "reason": "is taken", "hint": "another"}]
     error = {"code": "CONFLICT", "message": "name is taken", "details": details}
     script.answers = [(409, {"success": False, "data": None, "error": error})]
     with pytest.raises(ApiError) as raised:
-        client.create_job({"name": "a"})
+        client.jobs.create({"name": "a"})
     assert (raised.value.code, raised.value.status) == ("CONFLICT", 409)
     assert raised.value.details == details
 
@@ -83,11 +83,11 @@ def test_api_error_carries_code_status_and_details(client: Client, script: Scrip
 @pytest.mark.parametrize("status", [200, 502])
 @pytest.mark.parametrize("answer", [b"<html>a proxy</html>", b"[]", b'{"error": null}'])
 def test_response_that_is_not_from_chronos_is_reported(
-    client: Client, script: Script, answer: bytes, status: int
+    client: ApiClient, script: Script, answer: bytes, status: int
 ) -> None:
     for call in (
         client.health,
-        lambda: client.trigger_job("a"),
+        lambda: client.jobs.trigger("a"),
         lambda: next(client.follow_events()),
     ):
         script.answers = [(status, answer)]
@@ -95,55 +95,49 @@ def test_response_that_is_not_from_chronos_is_reported(
             call()
 
 
-def test_read_is_retried_when_the_connection_breaks(client: Client, script: Script) -> None:
+def test_read_is_retried_when_the_connection_breaks(client: ApiClient, script: Script) -> None:
     script.answers = [None, ok_response({"status": "healthy"})]
     assert client.health() == {"status": "healthy"}
 
 
-def test_write_without_an_idempotency_key_is_sent_once(client: Client, script: Script) -> None:
+def test_write_without_an_idempotency_key_is_sent_once(client: ApiClient, script: Script) -> None:
     script.answers = [None]
     with pytest.raises(Unreachable):
-        client.trigger_job("default/a")
+        client.jobs.trigger("default/a")
     assert len(script.asked) == 1
 
 
-def test_write_is_retried_with_the_same_idempotency_key(client: Client, script: Script) -> None:
+def test_write_is_retried_with_the_same_idempotency_key(client: ApiClient, script: Script) -> None:
     script.answers = [None, ok_response({"id": "exe_a"})]
-    client.trigger_job("default/a", wait="30s", idempotency_key="k")
+    client.jobs.trigger("default/a", wait="30s", idempotency_key="k")
     assert [request[2]["Idempotency-Key"] for request in script.asked] == ["k", "k"]
     assert script.asked[0][1] == "/api/v1/jobs/default/a/trigger?wait=30s"
 
 
-def test_reference_is_escaped_in_the_path(client: Client, script: Script) -> None:
+def test_reference_is_escaped_in_the_path(client: ApiClient, script: Script) -> None:
     script.answers = [ok_response({})]
-    client.job("a b?limit=1#x")
+    client.jobs.read("a b?limit=1#x")
     assert script.asked[0][1] == "/api/v1/jobs/a%20b%3Flimit%3D1%23x"
 
 
-def test_update_sends_if_match(client: Client, script: Script) -> None:
+def test_update_sends_if_match(client: ApiClient, script: Script) -> None:
     script.answers = [ok_response({})]
-    client.update_job("job_a", {"name": "a"}, if_match='"2"', comment="why", idempotency_key="k")
+    client.jobs.update("job_a", {"name": "a"}, if_match=2, comment="why", idempotency_key="k")
     method, path, headers, body = script.asked[0]
     assert (method, path) == ("PUT", "/api/v1/jobs/job_a?comment=why")
     assert headers["If-Match"] == '"2"'
     assert json.loads(body) == {"name": "a"}
 
 
-def test_query_result_can_be_fetched_as_bytes(client: Client, script: Script) -> None:
-    script.answers = [(200, b"a,b\n1,2\n")]
-    assert client.sql_bytes("SELECT 1", 10, "csv") == (b"a,b\n1,2\n", False)
-    assert script.asked[0][2]["Accept"] == "text/csv"
-
-
-def test_address_without_a_scheme_is_accepted(client: Client, script: Script) -> None:
+def test_address_without_a_scheme_is_accepted(client: ApiClient, script: Script) -> None:
     script.answers = [ok_response({"status": "healthy"})]
-    schemeless = Client(client.url.removeprefix("http://"))
+    schemeless = ApiClient(client.url.removeprefix("http://"))
     assert schemeless.health() == {"status": "healthy"}
     schemeless.close()
 
 
 def test_refused_connection_raises_unreachable_with_the_url() -> None:
-    client = Client("http://127.0.0.1:9", timeout_s=1)
+    client = ApiClient("http://127.0.0.1:9", timeout_s=1)
     with pytest.raises(Unreachable) as raised:
         client.health()
     client.close()

@@ -8,8 +8,8 @@ import threading
 
 import pytest
 
+from app.client.api import ApiClient
 from app.client.connection import connection_options
-from app.client.transport import Transport
 
 ANSWER = b'{"success": true, "data": {"by": "%s"}, "error": null}'
 
@@ -45,8 +45,8 @@ def test_proxy_is_used_only_for_remote_hosts(monkeypatch: pytest.MonkeyPatch, na
     for variable in ("HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy", "NO_PROXY", "no_proxy"):
         monkeypatch.delenv(variable, raising=False)
     monkeypatch.setenv(name, serve(b"proxy"))
-    local, elsewhere = Transport(serve(b"node")), Transport("http://chronos.example")
-    assert local._get("/") == {"by": "node"}
-    assert elsewhere._get("/") == {"by": "proxy"}
+    local, elsewhere = ApiClient(serve(b"node")), ApiClient("http://chronos.example")
+    assert local.request("GET", "/") == {"by": "node"}
+    assert elsewhere.request("GET", "/") == {"by": "proxy"}
     local.close()
     elsewhere.close()
