@@ -100,7 +100,7 @@ def milliseconds(value: float | None) -> str:
 
 
 def describe_gain(row: Mapping[str, Any], field: str = "gain") -> str:
-    """Describe what a recommendation saves and adds. Older nodes send no range and no period.
+    """Describe what a recommendation saves and adds.
 
     >>> describe_gain({"gain": {"failures": -1, "time_ms": 36_000_000, "retries": 0}})
     'saves 10.0 h of run time and adds 1 failed run a month'

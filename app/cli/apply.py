@@ -5,13 +5,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final, cast
 
 import typer
 
 from app.cli.documents import FileDocument, is_job, reject_duplicate_jobs
-from app.cli.older_nodes import apply_singly, without_rejected_fields
 from app.cli.recovery_keys import show_keys_of_new_backups
 from app.cli.session import DONE, WOULD_CHANGE, exit_code, print_notice, print_warning
 from app.client.api import ApiClient
@@ -54,14 +52,7 @@ def apply_all(
             and a notice says how far the command got.
     """
     pack_code(client, entries, dry_run=dry_run)
-    try:
-        results = _check_all(client, entries, detail)
-    except ApiError as error:
-        entries, removed = without_rejected_fields(entries, error)
-        results = _check_all(client, entries, detail)
-        print_warning(
-            f"the node's release lacks these fields, which are left out: {', '.join(removed)}"
-        )
+    results = _check_all(client, entries, detail)
     _check_references(entries, results, dry_run=dry_run)
     _announce_upgrades(results.values())
     changed = [
@@ -121,15 +112,11 @@ def _check(
     try:
         return _send(client, batch, dry_run=True, detail=detail)
     except ApiError:
-        # The names are sent only if needed: they can be many, and older nodes reject the field.
+        # The names are sent only if needed, because they can be many.
         planned = [f"{row['kind']}/{row['name']}" for row in earlier if row["result"] == "created"]
-        try:
-            if planned:
-                return _send(client, batch, planned, dry_run=True, detail=detail)
-        except ApiError as error:
-            if not error.details or error.details[0].get("field") != "documents":
-                raise
-        raise
+        if not planned:
+            raise
+        return _send(client, batch, planned, dry_run=True, detail=detail)
 
 
 def _check_references(
@@ -201,7 +188,7 @@ def _send(
             detail.update(
                 {key: located(detail[key]) for key in ("field", "reason") if key in detail}
             )
-        return apply_singly(client, batch, error, dry_run=options.get("dry_run", False))
+        raise
 
 
 def _batches(entries: Sequence[FileDocument], done: str) -> Iterator[list[int]]:
@@ -251,14 +238,7 @@ def preview_jobs(client: ApiClient, entries: Sequence[FileDocument]) -> Iterator
     documents = [entry.document for entry in entries]
     for batch in _bounded(documents, range(len(documents))):
         jobs = cast("list[types.JobDocument]", [documents[index] for index in batch])
-        try:
-            yield from client.jobs.apply({"jobs": jobs}, dry_run=True, detail=True)["jobs"]
-        except ApiError as error:
-            refused = [entries[index] for index in batch]
-            if error.status == HTTPStatus.BAD_REQUEST:
-                yield from preview_jobs(client, without_rejected_fields(refused, error)[0])
-            else:
-                yield from apply_singly(client, refused, error, dry_run=True)
+        yield from client.jobs.apply({"jobs": jobs}, dry_run=True, detail=True)["jobs"]
 
 
 def check_new(client: ApiClient, entries: Sequence[FileDocument]) -> list[Mapping[str, Any]]:

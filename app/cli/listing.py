@@ -26,7 +26,7 @@ Command = Callable[..., None]
 
 
 class ListFormat(StrEnum):
-    """The output formats of a list. `json` and `yaml` keep the shape of earlier releases."""
+    """The output formats of a list."""
 
     TABLE = "table"
     JSON = "json"

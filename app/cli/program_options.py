@@ -28,9 +28,8 @@ def check_program_options(command: Any, words: Sequence[str]) -> None:
     """Refuse or warn if a command would take options that may be meant for its program.
 
     The command's first plain word is a name, and its second is the program. The command's own
-    options after that remain its own, because released scripts rely on it. They get a warning,
-    unless the program is a shell line in quotes. Other options and a second schedule are
-    refused.
+    options after that remain its own. They get a warning, unless the program is a shell line in
+    quotes. Other options and a second schedule are refused.
     """
     arguments = [*_arguments(command, words)]
     plain = [index for index, argument in enumerate(arguments) if argument.is_plain]

@@ -118,7 +118,7 @@ def lock_of(
     for lock in earlier:
         earlier_text = lock.decode(errors="replace")
         is_current = f'declared = "{declared}"' in earlier_text
-        # Release 0.2.0 stored and saved locks with credentials.
+        # A stored or saved lock may have credentials, which must not be used again.
         if is_current and not credential_problem(parse_toml(earlier_text, LOCK), declared_text):
             return lock
         previous = previous or earlier_text.partition(_OWN_TABLE)[0]

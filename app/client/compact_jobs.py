@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 
-from app.client.errors import ApiError
 from engine.model.jobs.job import TEMPLATE_TAG
 
 if TYPE_CHECKING:
@@ -18,12 +16,7 @@ def template_of(client: ApiClient, job: Mapping[str, Any]) -> types.JobTemplate 
     """Return a job's template, or None if no document with a template can describe the job."""
     if TEMPLATE_TAG not in job["tags"]:
         return None
-    try:
-        template = client.jobs.read_template(job["id"])
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            raise
-        return None
+    template = client.jobs.read_template(job["id"])
     return template if template["document"] else None
 
 

@@ -8,10 +8,7 @@ __all__ = ["ApiError", "IncompleteResult", "Unreachable", "manual_topic"]
 
 
 def manual_topic(error: ApiError | Unreachable) -> str:
-    """Return the section of the manual that helps with a failed request, or "" if there is none.
-
-    It is not read from the response, because nodes of earlier releases do not send it.
-    """
+    """Return the section of the manual that helps with a failed request, or "" if there is none."""
     from app.manual_links import UNREACHABLE, error_topic
 
     if isinstance(error, Unreachable):

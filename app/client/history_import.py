@@ -107,7 +107,7 @@ class Account:
         self.imported += answer["imported"]
         self.duplicates += answer["duplicates"]
         self.refused += answer["refused"]
-        for job in answer.get("jobs", ()):  # an older node does not report them
+        for job in answer["jobs"]:
             if (total := self.jobs.setdefault(job["source"], job)) is not job:
                 total["rows"] += job["rows"]
                 total["stored_elsewhere"] += job["stored_elsewhere"]

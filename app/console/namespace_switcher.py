@@ -14,22 +14,10 @@ from app.console.widgets.format import status_badge
 ALL_NAMESPACES: Final = "All namespaces"
 LIST_LIFETIME_S: Final = 60
 """How long a session reuses the list of namespaces, for which the node has to visit every job."""
-FORMER_PARAMS: Final = tuple(
-    f"{page}_namespace"
-    for page in (
-        *("audit", "batch", "calendar", "dead", "executions"),
-        *("jobs", "live", "report", "schedules", "timeline"),
-    )
-)
-"""The URL parameters of the pages' own namespace filters in earlier releases."""
 
 
 def namespace_switcher(console: Console) -> None:
     """Show the switcher. The choice is stored in the URL and the session."""
-    for name in FORMER_PARAMS:
-        if name in st.query_params and NAMESPACE_KEY not in st.session_state:
-            chosen = st.query_params.pop(name)
-            st.session_state[NAMESPACE_KEY] = st.query_params[NAMESPACE_KEY] = chosen
     st.selectbox(
         "Filter by namespace",
         _namespaces(console),

@@ -12,7 +12,6 @@ from typing import Final
 import streamlit as st
 from streamlit.string_util import validate_icon_or_emoji
 
-from app.console.former_pages import FORMER_PAGES
 from app.console.login import show_missing_permission
 from app.console.page import TAB_PARAM, Page
 from app.console.session import Console
@@ -35,15 +34,6 @@ MENU: Final = {
 """The menu's entries and their icons. A new feature gets a tab in one of them, not an entry."""
 SECTIONS: Final = (*MENU, "")
 """The sections that a page can name. A hidden page that belongs to no entry names none."""
-FORMER_SECTIONS: Final = {
-    "Workflows": "Jobs",
-    "Events": "Jobs",
-    "Insights": "Explore",
-    "Alerts": "Settings",
-    "Cluster": "Settings",
-}
-"""The entries of earlier releases, which the pages of extensions may still name."""
-_FORMER_PAGE: Final = Page("Chronos", ":material/arrow_forward:", 0, "", hidden=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,8 +84,7 @@ def _show_chosen_tab(tabs: Sequence[ConsolePage], console: Console) -> None:
 
 def _load_page(path: str, module: ModuleType) -> ConsolePage:
     """Return the page that a module defines, with its tabs."""
-    section = FORMER_SECTIONS.get(module.PAGE.section, module.PAGE.section)
-    page = replace(module.PAGE, section=section)
+    page = module.PAGE
     if not page.tabs:
         return ConsolePage(path, page, module.render)
     tabs = []
@@ -108,10 +97,7 @@ def _load_page(path: str, module: ModuleType) -> ConsolePage:
 
 def find_pages() -> list[ConsolePage]:
     """Return the pages of all features, in the order of the menu."""
-    pages = {
-        path: ConsolePage(path, _FORMER_PAGE, replacement.open)
-        for path, replacement in FORMER_PAGES.items()
-    }
+    pages: dict[str, ConsolePage] = {}
     for feature in features():
         for name in feature.page_modules():
             path = name.rpartition(".")[2]

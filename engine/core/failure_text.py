@@ -28,5 +28,5 @@ def with_cause(error: str, cause_line: str) -> str:
 
 
 def failure_text(run: Mapping[str, Any]) -> str:
-    """Return why a run in its API format did not succeed. Older nodes send no `cause_line`."""
+    """Return why a run in its API format did not succeed."""
     return with_cause(run.get("error") or run.get("reason") or "", run.get("cause_line") or "")

@@ -18,6 +18,7 @@ from app.console.widgets.comments import comments
 from app.console.widgets.format import local_time, plain
 from app.console.widgets.layout import section
 from app.console.widgets.view_chart import PREFIX
+from app.sdk.chronos_client.errors import NotFound
 from engine.core.english import counted
 from engine.core.failure_text import failure_text
 from engine.model.workflows.workflow import workflow_id
@@ -149,7 +150,7 @@ def _has_comments(console: Console, anomaly: types.Finding) -> bool:
         return False
     try:
         return bool(console.client.comments.list(about=f"finding/{anomaly['id']}")["comments"])
-    except ApiError:  # older nodes do not support comments
+    except NotFound:  # an anomaly that is only in the history takes no comments
         return False
 
 

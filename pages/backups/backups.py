@@ -96,7 +96,7 @@ def _backup_card(
 
 
 def _describe_schedule(spec: types.Backup) -> str:
-    daily_at = spec.get("daily_at")  # older nodes do not have the field
+    daily_at = spec.get("daily_at")
     when = f"daily at {daily_at} ({spec['timezone']})" if daily_at else f"every {spec['every']}"
     return f"full snapshot {when} · retained for {spec['keep']}"
 

@@ -203,7 +203,7 @@ def _live(console: Console) -> None:
         values: dict[str, Sequence[Cell]] = {
             "node": [node["node_id"] for node in nodes],
             "role": [badge(node["role"], ROLE_COLORS.get(node["role"], "gray")) for node in nodes],
-            "version": [node.get("version") for node in nodes],  # 0.1.0 does not list it
+            "version": [node.get("version") for node in nodes],
             "raft address": [node["address"] for node in nodes],
             "REST address": [node["http_address"] or "–" for node in nodes],
             "log index": [node["match_index"] for node in nodes],

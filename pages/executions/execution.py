@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import date
 from functools import partial
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
-from app.client.errors import ApiError, Unreachable
+from app.client.errors import Unreachable
 from app.client.run_summary import is_workflow_run, progress_words, runs_a_command
 from app.console.page import Page
 from app.console.session import Console
@@ -137,12 +136,7 @@ def _views(
 def _list_files(console: Console, execution: types.ExecutionDetail) -> list[types.RunFile]:
     if not (runs_a_command(execution) or is_workflow_run(execution)):
         return []
-    try:
-        return console.client.executions.list_run_files(execution["id"], hidden=True)["files"]
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            raise
-        return []
+    return console.client.executions.list_run_files(execution["id"], hidden=True)["files"]
 
 
 @st.fragment(run_every="1s")
@@ -155,7 +149,7 @@ def _watch(console: Console, shown: ShownRun, identity: str) -> None:
     if now.stage != shown.stage:
         st.rerun()
     run = (now.steps and now.steps.step_run) or now.execution
-    if progress := run.get("progress"):  # nodes of earlier releases do not report progress
+    if progress := run.get("progress"):
         ends = console.time_of(run, progress["ends_at"])
         with section(
             "Progress", f"ends about {ends}" if progress["ends_at"] else "", key="progress"

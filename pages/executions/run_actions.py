@@ -26,7 +26,7 @@ def run_actions(console: Console, shown: ShownRun, work: types.Work | None) -> N
     """Show the actions that the user has permission for. At most one is primary."""
     execution, steps = shown.execution, shown.steps
     menu = _menu_actions(console, execution, work)
-    if trace := execution.get("trace_url"):  # nodes of earlier releases do not report traces
+    if trace := execution.get("trace_url"):
         st.link_button("Trace", trace)
     if execution["status"] in OPEN:
         _cancel_button(console, execution, "Cancel", _cancel_effect(steps))

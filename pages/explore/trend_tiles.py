@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
@@ -38,8 +37,7 @@ def read_anomaly_trends(console: Console, ids: Sequence[str]) -> dict[str, types
             "POST", "/api/v1/explore/anomalies", document=body, timeout=REPORT_TIMEOUT_S
         )
     except ApiError as error:  # the page's list is of use without its charts
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            st.caption(f"The small charts are missing: {plain(error.message)}.")
+        st.caption(f"The small charts are missing: {plain(error.message)}.")
         return {}
     return {trend["anomaly_id"]: trend for trend in data_of(response)["trends"]}
 

@@ -57,7 +57,7 @@ def baselines(console: Console) -> None:
 
 
 def _summary(status: types.BaselineStatus) -> str:
-    version = status.get("pushed_version")  # an older node does not report it
+    version = status.get("pushed_version")
     if version is None:
         return (
             "Pushed." if status["is_pushed"] else "This baseline is not enforced until you push it."

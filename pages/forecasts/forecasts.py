@@ -284,7 +284,7 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
         st.warning(plain(listed + (f" And {hidden} more." if hidden > 0 else "")))
     if forecast["p50"] is None:
         return
-    if ends := forecast.get("ends"):  # nodes of earlier releases do not report this
+    if ends := forecast["ends"]:
         explore(
             figures.batch_timeline(ends, console.zone, forecast["by"]),
             key="night",

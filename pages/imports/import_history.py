@@ -1,4 +1,6 @@
-"""Redirects the former Import history page to the import wizard."""
+"""Opens the import wizard for run history, also for a user who may not create jobs."""
+
+import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
@@ -9,6 +11,7 @@ PAGE = Page("Import", ":material/move_to_inbox:", 21, "Jobs", hidden=True, needs
 
 def render(console: Console) -> None:
     if console.may(import_wizard.PAGE.needs):
-        import_wizard.redirect(console, "history")
+        params = st.query_params.to_dict() | {import_wizard.SOURCE_PARAM: "history"}
+        console.go("import_wizard", **params)
     else:  # the wizard's own URL is closed to a user who may import only runs
         import_wizard.render(console)

@@ -73,11 +73,6 @@ def render(console: Console) -> None:
         st.error("The file is empty. Export it again.", icon=":material/error:")
 
 
-def redirect(console: Console, source: str) -> None:
-    """Open the wizard with a source selected, keeping the URL's parameters."""
-    console.go("import_wizard", **st.query_params.to_dict() | {SOURCE_PARAM: source})
-
-
 def _systems(console: Console) -> dict[str, types.ImportSystem]:
     """Return the schedulers that the user can import from, by name, with cron first."""
     if not console.may("job:create"):

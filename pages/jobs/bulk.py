@@ -268,12 +268,7 @@ def _apply_bulk_action(client: ApiClient, request: types.BulkRequest, key: str) 
 
 def undoable_changes(console: Console) -> None:
     """List the bulk changes by any user that can still be undone."""
-    try:
-        batches = console.client.bulk.list_batches()["batches"]
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:
-            raise
-        batches = []  # nodes of older releases do not record bulk changes
+    batches = console.client.bulk.list_batches()["batches"]
     if not batches:
         st.caption(
             "There are no bulk changes to undo. To restore a job, filter by the state **deleted**."

@@ -38,16 +38,6 @@ TABS: Final = {
     "Definition": definition_tab,
     "Versions": versions_tab,
 }
-FORMER_TABS: Final = {
-    "History": {TAB_KEY: "Runs"},
-    "Next runs": {TAB_KEY: "Overview"},
-    "Statistics": {TAB_KEY: "Runs", "runs_view": "Statistics"},
-    **{
-        name: {TAB_KEY: "Runs", "runs_view": "Troubleshoot"}
-        for name in ("Troubleshoot", "Why", "Repairs")
-    },
-}
-"""The tab names that older URLs contain, and the parameters that replaced them."""
 
 
 def render(console: Console) -> None:
@@ -56,8 +46,6 @@ def render(console: Console) -> None:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job")
         console.link("All jobs", "jobs")
         return
-    if replacement := FORMER_TABS.get(st.query_params.get(TAB_KEY, "")):
-        console.go("job", **{**st.query_params.to_dict(), **replacement})
     shown = read_shown_job(console, identity)
     if shown is None:
         deleted_job_page(console, workflow_id(identity) if is_job_id(identity) else identity)

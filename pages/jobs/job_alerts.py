@@ -33,7 +33,7 @@ def alert_channels_card(
         channels = console.client.channels.list()
         rules = console.client.rules.list()
         rotas = console.client.rotas.list()
-    except ApiError:  # older nodes do not support alert rules
+    except ApiError:  # the user may edit jobs without being permitted to read these
         return None
     with section("Alerts", "who is notified of failed or missed runs", key="job_alerts"):
         if not channels:

@@ -10,7 +10,6 @@ from statistics import median
 from typing import TYPE_CHECKING, Any, Final
 
 from analytics.charts.units import milliseconds
-from app.client.errors import ApiError
 from app.client.job_targets import host_of
 from app.console.session import Console
 from app.console.table import (
@@ -74,17 +73,7 @@ class JobList:
 
     def _request(self, query: dict[str, Any]) -> types.Jobs:
         # The SDK's method cannot start at a cursor.
-        try:
-            listed: types.Jobs = self._console.client.request("GET", "/api/v1/jobs", query)
-        except ApiError as error:
-            if "summary" not in query or all(
-                row.get("field") != "summary" for row in error.details
-            ):
-                raise
-            # Older nodes can neither count nor sort by health.
-            older = {name: value for name, value in query.items() if name != "summary"}
-            sort = query["sort"].replace(TROUBLE_FIRST, "name")
-            return self._request(older | {"sort": sort})
+        listed: types.Jobs = self._console.client.request("GET", "/api/v1/jobs", query)
         return listed
 
     def columns(self) -> list[Column[types.ListedJob]]:

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from functools import partial
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
 from app.client.compact_jobs import template_of
-from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import clock, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import section
@@ -123,12 +121,7 @@ def _next_runs(console: Console, job: types.Job, *, can_run: bool) -> None:
 
 
 def _alerts(console: Console, job: types.Job) -> None:
-    try:
-        alerted = console.client.rules.list_recipients(job=job["id"])
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            raise
-        return
+    alerted = console.client.rules.list_recipients(job=job["id"])
     with section("Alerts", "when a run fails", key="job_alerts"):
         for recipient in alerted["recipients"]:
             after = recipient["after"]

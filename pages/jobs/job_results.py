@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from datetime import date
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
-from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import display_now, exact_time, short_day
 from app.console.widgets.live import showing_errors
@@ -37,12 +35,7 @@ def job_results(console: Console, shown: ShownJob) -> None:
     runs_in_image = protocol in ENGINES and "run" in dispatch[protocol]
     if not (runs_in_image or protocol in ("command", "workflow")):
         return
-    try:
-        results = console.client.jobs.list_results(shown.job["id"], limit=RESULTS_READ)
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            raise
-        return
+    results = console.client.jobs.list_results(shown.job["id"], limit=RESULTS_READ)
     if results["results"]:
         _results(console, shown, results["results"])
 

@@ -62,7 +62,7 @@ def render(console: Console) -> None:
 def _menu_actions(console: Console) -> dict[str, Callable[[], object]]:
     undo_dialog = st.dialog("Undo a bulk change", width="medium")(undoable_changes)
     actions: dict[str, tuple[str, Callable[[], object]]] = {
-        "New workflow": ("workflow:create", partial(console.go, "workflow", new="1")),
+        "New workflow": ("workflow:create", partial(console.go, "workflow")),
         "Import jobs": ("job:create", partial(console.go, "import_wizard")),
         "Pause jobs": ("pause:create", partial(console.go, "jobs", jobs_state="paused")),
         "Restore a deleted job": ("job:create", partial(console.go, "jobs", jobs_state="deleted")),
@@ -101,7 +101,7 @@ def _filters(console: Console) -> tuple[str | None, dict[str, Any]]:
         )
         may_draw = kind == "workflows" and console.may("workflow:create")
         if may_draw and st.button("New workflow"):
-            console.go("workflow", new="1")
+            console.go("workflow")
     tags = [part.strip() for part in tag.split(",") if part.strip()]
     for part in tags:
         if split_tag(part)[1] is None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, time, timedelta
-from http import HTTPStatus
 from math import copysign, isclose
 from statistics import fmean, median
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -20,13 +19,13 @@ from analytics.charts.units import (
     metric_unit,
     round_step,
 )
-from app.client.errors import ApiError
 from app.console.panel import Element, panel, parts
 from app.console.panel.small_chart import Label, Point, SmallChart, small_chart
 from app.console.session import Console
 from app.console.table import Link
 from app.console.widgets.format import local_time, signed_percent
 from app.console.widgets.time_range import TimeRange
+from app.sdk.chronos_client.errors import NotFound
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.english import WEEKDAYS
 from engine.timing.periods import Covers, Dates
@@ -111,9 +110,7 @@ def read_series(console: Console, job_id: str, period: TimeRange | None = None) 
             until=period.until if period else None,
             runs=VALUES_MAX if period else RUNS_READ,
         )
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            raise
+    except NotFound:  # a step may refer to a job that is deleted, or hidden from the user
         return []
     return [series_of(metric) for metric in listed["metrics"]]
 

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from app.client.errors import ApiError
 from app.console.panel import Element, parts
 from app.console.session import Console
 from app.console.table import Cell, Link, badge
@@ -40,12 +38,7 @@ KINDS: Final = {
 def read_notices(console: Console, job_ids: Sequence[str] | None = None) -> types.Notices:
     """Return the notices of some jobs, or else of all jobs in the chosen namespace."""
     namespace = None if job_ids else console.namespace or None
-    try:
-        return console.client.list_notices(job_id=job_ids, namespace=namespace, limit=NOTICES_MAX)
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            raise
-        return {"notices": [], "total": {}}
+    return console.client.list_notices(job_id=job_ids, namespace=namespace, limit=NOTICES_MAX)
 
 
 def notice_link(notice: types.Notice) -> Link:

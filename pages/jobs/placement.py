@@ -16,7 +16,7 @@ def show_placement(console: Console, job: types.Job) -> None:
     """Show where a job runs as a link to the Regions page, if regions share the job."""
     try:
         placements = console.client.regions.placed_jobs(job=job["id"])["jobs"]
-    except ApiError:  # older nodes do not support regions
+    except ApiError:  # the feature is optional, and needs a permission of its own
         return
     for placement in placements:
         label = (

@@ -45,8 +45,6 @@ def missing_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisi
         node = console.client.list_protocols()
     except (ApiError, Unreachable):
         return None
-    if "command_modes" not in node:  # older nodes do not report what they may run
-        return None
     if kind == "command" and mode not in node["command_modes"]:
         return Prerequisite(
             f"This node does not allow commands in mode `{mode}`, so every run will fail.",

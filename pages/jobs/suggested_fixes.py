@@ -75,7 +75,7 @@ def _failures(console: Console, job: types.Job, advice: types.Repairs) -> None:
 
 def _errors(advice: types.Repairs) -> None:
     """List the job's distinct errors, and point out those that no rule explains."""
-    groups = advice.get("errors", [])  # nodes of earlier releases do not report them
+    groups = advice["errors"]
     if len(groups) > 1:
         for group in groups:
             error = failure_text(group) or f"status {group['status_code']}"

@@ -45,8 +45,6 @@ PAGE = Page(
 )
 DEFAULT_REPORT: Final = "weekly"
 TAB, SCHEDULED = "reports_tab", "Scheduled"
-FORMER_TAB, FORMER_SCHEDULED = "reports_view", "Written by jobs"
-"""The URL parameter and value with which earlier releases opened the scheduled reports."""
 LIVE: Final = "report_live"
 """The URL parameter that includes today, and refreshes the report every minute."""
 _DOCUMENT: Final = "_report_document"
@@ -78,7 +76,7 @@ class _Request(NamedTuple):
 
 
 def render(console: Console) -> None:
-    if st.query_params.get(TAB) == SCHEDULED or st.query_params.get(FORMER_TAB) == FORMER_SCHEDULED:
+    if st.query_params.get(TAB) == SCHEDULED:
         scheduled_reports(console)
         return
     reports = {report["kind"]: report for report in console.client.reports.list()["reports"]}

@@ -72,7 +72,7 @@ def _content_fields(part: Part) -> Part:
     if part.get("view") is None:
         fields["show"] = _choose("Display", QUERY_DISPLAYS, part.get("show", "all"))
         was_limited = not part.get("ignores_period")
-        if st.checkbox(LIMIT_TO_PERIOD, was_limited) != was_limited:  # older nodes lack the field
+        if st.checkbox(LIMIT_TO_PERIOD, was_limited) != was_limited:
             fields["ignores_period"] = was_limited
         return fields
     shown = _choose("Display", VIEW_DISPLAYS, "number" if part.get("show") == "number" else "all")

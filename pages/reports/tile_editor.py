@@ -14,7 +14,7 @@ from engine.model.kinds.report import ReportSpec
 
 Part: TypeAlias = dict[str, Any]
 REPORT: Final = "report"
-"""The URL parameter that selects a report by its name or, in earlier releases, its title."""
+"""The URL parameter that selects a report by its name or its title."""
 EDITED: Final = "_edited_tile"
 """Session key of the report, version and index of the part whose dialog is open."""
 _REMOVAL: Final = "_report_removal"

@@ -125,7 +125,7 @@ def test_live_page_shows_new_events(
 ) -> None:
     """The console pushes changes to the page, which does not poll."""
     with page.expect_request(lambda request: "/live/changes" in request.url) as stream_request:
-        page.goto(f"{console}/live?live_kind=ended")
+        page.goto(f"{console}/executions?executions_live=true&live_kind=ended")
     assert stream_request.value.resource_type == "eventsource"
     idle(page)
     rows = page.locator(".st-key-live_table tr", has_text="browser-failing")
@@ -170,7 +170,7 @@ def test_user_installs_and_upgrades_a_template(node: Node, console: str, page: P
     fill(page, "Description", "told to the night shift")
     page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
     wait_for(lambda: node.request("GET", f"/api/v1/jobs/{installed['id']}")["version"] == 2)
-    page.goto(f"{console}/upgrade?id={installed['id']}")
+    page.goto(f"{console}/template?version=newest&job={installed['id']}")
     idle(page)
     page.get_by_role("button", name="Upgrade").click()
     expect(page.get_by_role("tab", name="Overview")).to_be_visible()

@@ -64,7 +64,7 @@ def test_user_finds_who_changed_a_job(console: str, page: Page, broken: str) -> 
 
 
 def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page: Page) -> None:
-    page.goto(f"{console}/workflow?new=1")
+    page.goto(f"{console}/workflow")
     idle(page)
     text = page.get_by_label("YAML")
     graph = page.get_by_label("Steps of the workflow")
@@ -110,7 +110,7 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     }
     document = {"name": "file-load", "nodes": steps, "edges": ["load -> sign"]}
     workflow = node.request("POST", "/api/v1/workflows", json=document)["id"]
-    page.goto(f"{console}/workflow?id={workflow}")  # a former URL
+    page.goto(f"{console}/job?id={workflow}")
     idle(page)
     page.get_by_role("button", name="New trigger").click()
     page.get_by_role("radio", name="File").click()
@@ -179,7 +179,7 @@ def test_captured_webhook_appears_live_and_its_signature_is_explained(
     node: Node, console: str, page: Page
 ) -> None:
     path = node.request("POST", "/api/v1/bins", json={"name": "pushes"})["capture_path"]
-    page.goto(f"{console}/webhooks?bin=default/pushes")
+    page.goto(f"{console}/subscriptions?tab=webhooks&bin=default/pushes")
     idle(page)
     expect(page.get_by_text("No requests yet.")).to_be_visible()
     signed = hmac.digest(b"s", b'{"ref":"main"}', "sha256").hex()

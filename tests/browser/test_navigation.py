@@ -50,13 +50,12 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     page.wait_for_url("**/jobs?jobs_q=follow")
     expect(page.get_by_text("1 job", exact=True)).to_be_visible()
 
-    page.goto(f"{console}/job?id={job}&job_tab=Repairs")  # a former name
+    page.goto(f"{console}/job?id={job}&job_tab=Runs&runs_view=Troubleshoot")
     expect(page.get_by_role("radio", name="Troubleshoot")).to_be_checked()
 
 
 def test_the_menu_and_the_settings_fit_on_one_screen(console: str, page: Page) -> None:
-    page.goto(f"{console}/rules")  # a former page
-    page.wait_for_url("**/channels?tab=rules")
+    page.goto(f"{console}/channels?tab=rules")
     idle(page)
     menu, settings = page.locator(".st-key-menu"), page.locator(".st-key-settings_menu")
     tabs = page.locator(".st-key-page_tabs")
@@ -79,8 +78,7 @@ def test_the_chosen_namespace_follows_the_user_from_page_to_page(
     for namespace in ("billing", "shop"):
         document = job(f"{namespace}-report", f"{node.url}/echo", schedule="@yearly")
         node.request("POST", "/api/v1/jobs", json=document | {"namespace": namespace})
-    page.goto(f"{console}/jobs?jobs_namespace=shop")  # a link from an earlier release
-    page.wait_for_url("**/jobs?ns=shop")
+    page.goto(f"{console}/jobs?ns=shop")
     idle(page)
     page.get_by_role("combobox", name="Filter by namespace").click()
     page.get_by_role("option", name="billing").click()

@@ -78,7 +78,7 @@ def test_a_report_is_downloaded_and_then_scheduled(
         lambda: node.request("GET", "/api/v1/reports/written")["reports"],
         what="the report is written",
     )
-    page.goto(f"{console}/reports?reports_view=Written+by+jobs")
+    page.goto(f"{console}/reports?reports_tab=Scheduled")
     idle(page)
     expect(page.get_by_text("from the job default/weekly-report")).to_be_visible()
 

@@ -29,7 +29,7 @@ def test_a_selection_and_typed_text_stay_while_runs_fail(
     node: Node, console: str, tab: Page
 ) -> None:
     page, runs = tab, {name: fail(node, name) for name in ("first", "second")}
-    navigate(page, f"{console}/dead_letters")
+    navigate(page, f"{console}/work?work_view=List")
     rows = page.get_by_role("table", name="items").locator("tbody tr")
     page.get_by_role("checkbox", name="Select default/first").check()
     fail(node, "third")

@@ -83,12 +83,12 @@ def test_a_paused_job_shows_why_it_did_not_run(
         ),
         what="the pause holds",
     )
-    page.goto(f"{console}/job?id={each_second}&job_tab=Why")
+    page.goto(f"{console}/job?id={each_second}&job_tab=Runs&runs_view=Troubleshoot")
     idle(page)
     explanation = page.get_by_text("paused by anonymous").first
     expect(explanation).to_contain_text("the disk is full")
     assert not accessibility_violations(page)
-    page.goto(f"{console}/pauses")
+    page.goto(f"{console}/jobs?jobs_state=paused")
     idle(page)
     assert not accessibility_violations(page)
     pauses = page.get_by_role("table", name="pauses")

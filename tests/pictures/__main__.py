@@ -107,7 +107,7 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
     camera.take("resources", "resources?id=namespace/shop")
     camera.take("import-crontab", "import_wizard", paste_crontab)
     camera.take("import-history", "import_wizard", upload_history)
-    camera.take("pauses", "pauses", height=760)
+    camera.take("pauses", "jobs?jobs_state=paused", height=760)
     camera.take("calendars", "calendars?calendar_name=munich")
     camera.take("marketplace", "marketplace")
     stand_up = node.request("GET", "/api/v1/jobs/default/stand-up")["id"]
@@ -127,7 +127,7 @@ def webhook(camera: Camera, node: Node) -> None:
             f"{node.url}{path}{suffix}", content=sent, headers=signed_headers, trust_env=False
         )
     (newest, *_) = node.request("GET", "/api/v1/bins/pushes/-/captures")["captures"]
-    address = f"webhooks?bin=default/pushes&capture={newest['id']}"
+    address = f"subscriptions?tab=webhooks&bin=default/pushes&capture={newest['id']}"
     camera.take("webhooks", address, check_signature, height=800)
 
 

@@ -29,7 +29,6 @@ ALLOWED = {
     "usual_steps.sql": "a row of `workflow_steps` has only a status",
     "work_lost.sql": "the released list of missed fire times has only skips",
     "app/features/assistant/questions_api.py": "collects the words that a question can quote",
-    "app/features/reports/named_queries.py": "returns the number of runs with each status",
     "engine/history/queries/runs.py": "sorts and filters the stored rows",
     "engine/history/migrations/causes.py": "adds causes to the rows of earlier releases",
 }

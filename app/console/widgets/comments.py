@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
-from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import section
+from app.sdk.chronos_client.errors import NotFound
 from engine.guard.caller import ANONYMOUS
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ def comments(console: Console, about: str, namespace: str) -> None:
         return
     try:
         thread = console.client.comments.list(about=about)["comments"]
-    except ApiError:  # older nodes do not support comments
+    except NotFound:  # an anomaly that is only in the history takes no comments
         return
     with section("Comments", key="comments"):
         for comment in thread:

@@ -64,7 +64,7 @@ def code_span(text: str) -> str:
 
 
 def health_label(job: Mapping[str, Any]) -> str:
-    """Return a job's health in words, or "" if the cluster has a node of an earlier release."""
+    """Return a job's health in words."""
     return str(job.get("health", "")).replace("_", " ")
 
 
@@ -160,7 +160,7 @@ def cause(run: Mapping[str, Any], zone: str) -> str:
 
 def injected(run: Mapping[str, Any]) -> str:
     """Describe what a chaos experiment did to a run or an attempt; "" if nothing."""
-    label = run.get("injected")  # older nodes do not report it
+    label = run.get("injected")
     if not label:
         return ""
     verb = "injected" if label["effect"] == "failure" else "delayed"

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from http import HTTPStatus
 from typing import Any, Final, Literal
 
 import streamlit as st
 
-from app.client.errors import ApiError
 from app.console.session import Console
 from engine.core.english import counted
 from engine.core.ids import is_job_id
@@ -70,9 +68,4 @@ def job_choice(console: Console, *, key: str, **options: Any) -> str:
 
 
 def _sizes(console: Console, kind: GroupKind) -> dict[str, int]:
-    try:
-        return {group["name"]: group["jobs"] for group in console.client.list_groups()[kind]}
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:
-            raise
-        return {}  # older nodes do not list groups, but the user can still type a name
+    return {group["name"]: group["jobs"] for group in console.client.list_groups()[kind]}

@@ -66,13 +66,12 @@ def _search(console: Console, question: str) -> dict[str, Any]:
         return {**empty, "error": error.message}
     except Unreachable as error:
         return {**empty, "error": f"No response from the node: {error.reason}"}
-    # Older nodes return no filters, notes or hints.
-    notes = [*response.get("hints", ()), response.get("note")]
+    notes = [*response["hints"], response["note"]]
     if any("scheduled_time" in result for result in response["results"]):
         notes.append(console.times)
     return empty | {
         "results": [_shown_result(console, result) for result in response["results"]],
-        "filters": [_shown_filter(console, entry) for entry in response.get("filters", ())],
+        "filters": [_shown_filter(console, entry) for entry in response["filters"]],
         "note": " · ".join(filter(None, notes)),
     }
 

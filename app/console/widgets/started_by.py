@@ -15,10 +15,7 @@ from app.console.widgets.format import plain
 def started_by(console: Console, job: Mapping[str, Any]) -> None:
     """Show links to the triggers that start a job, if the user may read them."""
     ref = f"{job['namespace']}/{job['name']}"
-    try:
-        triggers = console.client.triggers.list() if console.may("trigger:read") else []
-    except ApiError:  # older nodes do not support triggers
-        return
+    triggers = console.client.triggers.list() if console.may("trigger:read") else []
     triggers = [trigger for trigger in triggers if _job_of_trigger(trigger) == ref]
     names = [f"{trigger['namespace']}/{trigger['name']}" for trigger in triggers]
     if not names:

@@ -8,7 +8,6 @@ the current time.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Final
@@ -48,18 +47,6 @@ CALENDAR_PRESETS: Final = ("week", "month", "year")
 RECENT_PRESETS: Final = ("15m", "1h", "6h", "24h", "7d", "30d", "90d")
 DAY_PRESETS: Final = ("7d", "30d", "90d", *CALENDAR_PRESETS)
 """The presets of a page that counts by day."""
-FORMER_PARAMS: Final = {
-    SINCE: (
-        *("executions_since", "timeline_from", "timeline_window", "overview_window"),
-        *("audit_period", "cost_period", "report_span"),
-    ),
-    UNTIL: ("executions_until", "timeline_to"),
-}
-"""The names that links of earlier releases use."""
-_FORMER_VALUES: Final = {"1 day": "24h", "7 days": "7d", "90 days": "90d", "Chosen days": ""} | {
-    title: preset for preset, title in PRESETS.items()
-}
-_FORMER_DAYS, _FORMER_YEAR = "report_days", "calendar_year"
 _LATEST_US: Final = from_datetime(datetime(2400, 1, 1, tzinfo=UTC))
 _MENU: Final = "time_range"
 _SHOWN: Final = "_shown_time_range"
@@ -224,25 +211,12 @@ def shown_range() -> TimeRange | None:
 
 def show_range(params: dict[str, str]) -> None:
     """Replace the range in the URL, for example after zooming. The caller then reruns the page."""
-    for name in (*FORMER_PARAMS[SINCE], *FORMER_PARAMS[UNTIL], _FORMER_DAYS, _FORMER_YEAR, UNTIL):
-        st.query_params.pop(name, None)
+    st.query_params.pop(UNTIL, None)
     st.query_params.update(params)
 
 
 def _range_in_url() -> tuple[str, str]:
-    """Return `since` and `until`, also from a link of an earlier release."""
-    since, until = _from_url(SINCE), _from_url(UNTIL)
-    days = st.query_params.get_all(_FORMER_DAYS) if since == "Chosen days" else []
-    if year := not since and st.query_params.get(_FORMER_YEAR):
-        days = [f"{year}-01-01", f"{year}-12-31"]
-    with suppress(IndexError, ValueError, OverflowError):  # the link has no valid days
-        return days[0], str(date.fromisoformat(days[-1]) + timedelta(days=1))
-    return _FORMER_VALUES.get(since, since), until
-
-
-def _from_url(name: str) -> str:
-    values = (st.query_params.get(param, "") for param in (name, *FORMER_PARAMS[name]))
-    return next(filter(None, values), "").strip()
+    return st.query_params.get(SINCE, "").strip(), st.query_params.get(UNTIL, "").strip()
 
 
 def _parse_time(text: str, zone: str) -> datetime:

@@ -71,7 +71,7 @@ def comparison(
 
 def reversal_warning(night: types.PlannedNight) -> str:
     """Return the sentence that introduces the reversed pairs, or "" if there are none."""
-    if not (total := night.get("reversed_total")):  # an older node does not report them
+    if not (total := night["reversed_total"]):
         return ""
     listed = len(night["reversed"])
     warning = (

@@ -99,9 +99,8 @@ def plan(
             measure=measure,
             peak=peak,
             include_disabled=include_disabled,
-            # An older node refuses these fields.
-            **({"reorder": True} if reorder else {}),
-            **({"finish_by": finish_by} if finish_by else {}),
+            reorder=reorder,
+            finish_by=finish_by,
         )
         if declare:
             _declare(client, night, output, yes=yes)

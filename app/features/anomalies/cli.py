@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
@@ -13,7 +12,6 @@ from app.cli.listing import InNamespace, ListFormat, Listing, list_command
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, show, table_of, write
 from app.cli.session import connected
-from app.client.errors import ApiError
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -73,10 +71,9 @@ def list_findings(
         limit=listing.page_size,
     )
     listing.show(pages, "findings", COLUMNS)
-    with contextlib.suppress(ApiError):  # a node of an earlier release has no such route
-        analysis = listing.client.findings.anomaly_analysis()
-        if analysis["state"] != "current":
-            typer.echo(f"The list may be incomplete. {analysis['summary']}.", err=True)
+    analysis = listing.client.findings.anomaly_analysis()
+    if analysis["state"] != "current":
+        typer.echo(f"The list may be incomplete. {analysis['summary']}.", err=True)
 
 
 @app.command("show")

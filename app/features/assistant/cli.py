@@ -129,7 +129,7 @@ def _answer_question(
     statement = translate_question(client, question, timezone or "UTC")
     _refuse_unclear(statement["message"], ())  # the message names the choices
     typer.echo(statement["sql"], err=True)
-    if reading := statement.get("reading"):  # older nodes do not send it
+    if reading := statement["reading"]:
         typer.echo(f"Read as: {reading}", err=True)
     elif statement["provider"] not in ("grammar", "saved"):
         typer.echo(f"Written by {statement['provider']}: review it carefully", err=True)
@@ -199,11 +199,7 @@ def _fix_lines(diagnosis: types.Repairs) -> Iterator[str]:
 
 
 def _error_lines(diagnosis: types.Repairs) -> Iterator[str]:
-    groups = diagnosis.get("errors")
-    if groups is None:  # nodes of earlier releases report only the latest error
-        if latest := diagnosis["latest"]:
-            yield f"  latest error: {_error_text(latest['error'], latest['status_code'])}"
-        return
+    groups = diagnosis["errors"]
     for group in groups:
         note = "" if group["has_rule"] else "; no rule matches this error"
         text = _error_text(failure_text(group), group["status_code"])

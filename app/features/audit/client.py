@@ -26,10 +26,7 @@ def describe_protection(hold: Mapping[str, Any]) -> str:
     >>> describe_protection({"protection": {"state": "active", "runs": 1200, "unmatched": []}})
     'protects 1,200 runs'
     """
-    protection = hold.get("protection") or {
-        "state": "unknown",
-        "error": "the node runs an older release",
-    }
+    protection = hold["protection"]
     if protection["state"] == "unknown":
         return f"protects an unknown number of runs: {protection['error']}"
     if protection["state"] == "matches_nothing":

@@ -60,27 +60,30 @@ def erase(
     Unless you choose runs, this covers the namespaces in which the person acted or had a role. An
     email address is replaced in all of them. The output lists where the name may remain.
     """
-    request: types.ErasePerson = {"person": person}
-    if run or job or namespace or since or until:  # an earlier release rejects these fields
-        request["runs"] = run or []
-        request["jobs"], request["namespaces"] = _jobs_and_namespaces(run, job, namespace)
-        request["since"], request["until"] = since, until
-    if dry_run:
-        request["dry_run"] = True
-    elif not yes:
+    jobs, namespaces = _jobs_and_namespaces(run, job, namespace)
+    request: types.ErasePerson = {
+        "person": person,
+        "runs": run or [],
+        "jobs": jobs,
+        "namespaces": namespaces,
+        "since": since,
+        "until": until,
+        "dry_run": dry_run,
+    }
+    if not (dry_run or yes):
         typer.confirm(f"The actions of {person} will no longer be traceable. Erase?", abort=True)
     with connected(context, patience_s=PATIENCE_S) as client:
         done = client.audit.erase_person(request)
-    matched = done.get("matched_records")  # an earlier release does not report it
+    matched = done["matched_records"]
     if dry_run:
-        write(f"{person} would be replaced in {count_records(matched or 0)} of the audit log")
+        write(f"{person} would be replaced in {count_records(matched)} of the audit log")
         write("If their account exists, delete it first." if matched else "Check the spelling.")
     elif matched == 0:
         write(f"No audit record names {person}: check the spelling, or it was erased before.")
         write(f"Any mention elsewhere, such as in a comment, is now {done['person']}")
     else:
-        suffix = f" in {count_records(matched)} of the audit log" if matched else ""
-        write(f"{person} was replaced with {done['person']}{suffix}")
+        records = count_records(matched)
+        write(f"{person} was replaced with {done['person']} in {records} of the audit log")
     if keys := done.get("matched_keys"):
         write(f"Also {'to be ' if dry_run else ''}erased: {', '.join(keys)}")
     if output := done.get("output"):

@@ -102,7 +102,7 @@ def stop(
 
 
 def _format_counts(counts: dict[str, float]) -> str:
-    """Summarize a period's run counts in one line. Earlier releases omit some counts."""
+    """Summarize a period's run counts in one line. Stored results may lack some counts."""
     names = ("skipped", "unrecorded", "open", "excluded")
     extra = "".join(f"{counts[name]} {name}, " for name in names if counts.get(name))
     return (

@@ -38,7 +38,7 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
         data = client.cluster.status()
         missing = safeguard_lines(client) if output is Output.TABLE else []
     plain = {key: data.get(key) for key in _SHOWN if key in data}
-    if dispatch := data.get("dispatch"):  # nodes on earlier releases omit this field
+    if dispatch := data.get("dispatch"):
         plain["dispatch"] = _dispatch_summary(dispatch)
     plain["history"] = data["history"]["error"] or _history_summary(data["history"])
     nodes = [node | {"clock": _clock(node), "tasks": _tasks(node)} for node in data["nodes"]]
@@ -69,7 +69,7 @@ def _history_summary(history: types.HistoryStatus) -> str:
     summary = f"{history['rows']} rows"
     if oldest := history.get("oldest"):
         summary += f" since {local_time(oldest)}"
-    if history.get("retention"):  # nodes on earlier releases omit this field
+    if history.get("retention"):
         summary += f"; kept: {', '.join(history['retention'])}"
     return summary
 

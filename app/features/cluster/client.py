@@ -21,11 +21,8 @@ def drain_and_remove(
         try:
             return client.cluster.remove_member(node, drain=True)
         except ApiError as error:
-            if error.code == "VALIDATION_ERROR":  # an earlier release
-                break
             if [detail.get("field") for detail in error.details] != ["drain"]:
                 raise
             on_wait(f"{error.message}; waiting")
-    else:
-        warn(f"removing {node} anyway; its unfinished attempts are lost")
+    warn(f"removing {node} anyway; its unfinished attempts are lost")
     return client.cluster.remove_member(node)

@@ -29,7 +29,6 @@ def restart(
     """Restart the nodes one at a time, the leader last, and wait until each is healthy again."""
     with connected(context) as client:
         timeout_us = parse_duration(timeout, "--timeout")
-        _check_supported(client)
         try:
             readiness = _wait_until_ready(client, min(timeout_us, READY_WAIT_US))
         except TimeoutError as error:
@@ -50,18 +49,6 @@ def restart(
                 )
             print_notice(f"{name} is back")
     write("all nodes were restarted")
-
-
-def _check_supported(client: Client) -> None:
-    try:
-        client.cluster.get_restart_readiness()
-    except ApiError as error:
-        if error.code != "NOT_FOUND":
-            raise
-        refuse(
-            "this node runs an earlier release, which cannot restart on request; upgrade it, or "
-            "restart the nodes by hand, one at a time"
-        )
 
 
 def _wait_until_ready(

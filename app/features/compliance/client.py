@@ -16,11 +16,8 @@ def download_report(client: ApiClient, framework: str, form: str) -> bytes:
 
 
 def status_label(control: types.ControlResult) -> str:
-    """Format a compliance control's status for display.
-
-    Older nodes do not report `needs_manual_evidence`.
-    """
-    suffix = ", needs manual evidence" if control.get("needs_manual_evidence") else ""
+    """Format a compliance control's status for display."""
+    suffix = ", needs manual evidence" if control["needs_manual_evidence"] else ""
     return f"{control['status']}{suffix}"
 
 

@@ -5,5 +5,5 @@ from app.feature import Feature, Routes
 FEATURE = Feature(
     requires=("files", "sql"),
     routes=(Routes("api:router", under=("/api/v1/explore",)),),
-    pages=("calendar", "explore"),
+    pages=("explore",),
 )

@@ -73,13 +73,8 @@ def status(context: typer.Context, name: Name, output: OutputOption = Output.TAB
 
 
 def _refusing_clusters(planned: types.BaselinePlan) -> str:
-    """Return the names of the clusters that would refuse a baseline's plan.
-
-    Nodes on older releases do not report refusals.
-    """
-    return ", ".join(
-        cluster["cluster"] for cluster in planned["clusters"] if cluster.get("refused")
-    )
+    """Return the names of the clusters that would refuse a baseline's plan."""
+    return ", ".join(cluster["cluster"] for cluster in planned["clusters"] if cluster["refused"])
 
 
 def _table(planned: types.BaselinePlan) -> list[str]:
@@ -87,7 +82,7 @@ def _table(planned: types.BaselinePlan) -> list[str]:
     lines: list[dict[str, object]] = []
     for cluster in planned["clusters"]:
         if cluster["error"]:
-            result = "refused" if cluster.get("refused") else "unknown"
+            result = "refused" if cluster["refused"] else "unknown"
             lines.append(
                 {"cluster": cluster["cluster"], "result": result, "resource": cluster["error"]}
             )

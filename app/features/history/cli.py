@@ -38,7 +38,7 @@ def delete_import(
     """Delete the runs that were imported under a label. This cannot be undone."""
     with connected(context) as client:
         if not (namespace or yes):
-            with suppress(ApiError):  # an older node rejects `dry_run`, and other errors recur
+            with suppress(ApiError):  # the deletion reports the same error
                 counts = client.retention.delete_import(label, dry_run=True).get("namespaces", {})
                 listed = ", ".join(f"{counted(n, 'run')} in {name}" for name, n in counts.items())
                 if len(counts) > 1:

@@ -13,6 +13,6 @@ FEATURE = Feature(
         Command("import", "cli:app", Heading.START),
         Command("cron", "adoption.cli:app", Heading.START),
     ),
-    pages=("import_wizard", "import_history", "import_jobs"),
+    pages=("import_wizard", "import_history"),
     alarms="alarms:alarms",
 )

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import re
-from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 from app.client.api import ApiClient
-from app.client.errors import ApiError
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -18,12 +16,7 @@ _ACCEPTED_DUMP: Final = re.compile(r"-\d{8}T\d{6}Z\.(dump|sql\.gz)\Z")
 
 def read_copies(client: ApiClient, job_id: str) -> types.BackupCopies | None:
     """Return a job's latest copies, or None if it has reported none."""
-    try:
-        copies = client.jobs.read_copies(job_id)
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
-            raise
-        return None
+    copies = client.jobs.read_copies(job_id)
     return copies if any(copies.values()) else None
 
 
@@ -39,7 +32,7 @@ def shown_copy(copies: types.BackupCopies) -> tuple[str, types.BackupCopy | None
 
 
 def created_at(copy: types.BackupCopy) -> str:
-    """Return when a copy was made. Older nodes only know when it was reported."""
+    """Return when a copy was made. A script may not say so, and then its report counts."""
     return copy.get("created_at") or copy["reported_at"]
 
 

@@ -16,8 +16,8 @@ def crontab_lines(client: ApiClient, jobs: Collection[Mapping[str, Any]]) -> Ite
     try:
         adoptions = client.request("GET", "/api/v1/adoptions")["adoptions"] if hosts else []
     except ApiError as error:
-        # Release 0.1.4 lacks the route, and a user of one namespace may not list machines.
-        if error.status not in (HTTPStatus.NOT_FOUND, HTTPStatus.FORBIDDEN):
+        # A user of one namespace may not list machines.
+        if error.status != HTTPStatus.FORBIDDEN:
             raise
         return
     for adoption in (adoption for adoption in adoptions if adoption["host"] in hosts):

@@ -159,15 +159,7 @@ def _print_log(printer: _Printer, options: _Options) -> bool:
     print_log = printer.print_bytes
     if grep or timestamps:
         print_log = partial(printer.print_lines, pattern=grep, timestamps=timestamps)
-    try:
-        first = printer.lines(attempt=attempt, start=-(tail or 1), limit=1)
-    except NotFound as error:
-        # An unknown path means a node of an earlier release. Any other error is about the run.
-        if [detail.get("field") for detail in error.details] != ["path"]:
-            raise
-        if attempt or tail or grep or timestamps:
-            refuse("this node keeps no logs; upgrade it, or use no option but --follow")
-        return printer.print_output()
+    first = printer.lines(attempt=attempt, start=-(tail or 1), limit=1)
     start = first["lines"][0] if tail and first["lines"] else None
     if number := first["attempt"]:
         print_log(number, start)
@@ -214,24 +206,6 @@ class _Printer:
             outage_s=FOLLOW_OUTAGE_S,
         )
         return _attempts_begun(run) >= number
-
-    def print_output(self) -> bool:
-        """Print what a node of an earlier release has, and return whether there was anything."""
-        read, attempt = partial(self._executions.read_output, self.run), 0
-        part = self.call(read)
-        while True:
-            if part["text"]:
-                if part["missed"]:
-                    print_notice("some earlier output is no longer available")
-                typer.echo(part["text"], nl=False)
-                attempt = part["attempt"]
-            if not self._follows or part["status"] not in OPEN:
-                break
-            part = self.call(partial(read, after=part["next"], wait=WAIT))
-        run = self._executions.read(self.run)
-        if run["status"] not in OPEN and run["response"] and attempt < max(1, run["attempts"]):
-            typer.echo(run["response"].removesuffix("\n"))
-        return bool(attempt)
 
     def print_bytes(self, attempt: int, start: types.LogLine | None) -> None:
         """Print a log exactly as it was written."""

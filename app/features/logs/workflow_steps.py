@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from app.sdk.chronos_client.errors import Invalid, NotFound
+from app.sdk.chronos_client.errors import NotFound
 from app.sdk.chronos_client.waiting import OPEN, wait_until
 
 if TYPE_CHECKING:
@@ -54,19 +54,7 @@ class WorkflowSteps:
             yield from new
 
     def _read(self, run_id: str) -> Any:
-        path = f"{self._path}/{run_id}"
-        try:
-            return self._client.request("GET", path, params={"step_runs": True})
-        except Invalid:  # an older node reports only the latest run of each step
-            run = self._client.request("GET", path)
-        latest = [
-            {"step": name, "entry": None, "execution_id": state["execution_id"]}
-            for name, state in sorted(
-                run["node_states"].items(), key=lambda item: item[1].get("started_at") or ""
-            )
-            if state.get("execution_id")
-        ]
-        return run | {"step_runs": latest}
+        return self._client.request("GET", f"{self._path}/{run_id}", params={"step_runs": True})
 
     def _in_order(self, run: Any) -> list[StepLog]:
         started = _started(run)

@@ -228,7 +228,7 @@ def _is_before_fire_of_day(text: str, explanation: Mapping[str, Any]) -> bool:
 
 
 def _may_apply_to(pause: Mapping[str, Any], namespace: str) -> bool:
-    """Return whether a pause can affect a namespace. Older nodes do not report that of a pause."""
+    """Return whether a pause can affect a namespace."""
     kind, _, name = str(pause["scope"]).partition(":")
     if kind == "job":
         return str(pause["job_name"]).startswith(f"{namespace}/")

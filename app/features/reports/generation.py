@@ -43,7 +43,7 @@ from app.features.reports.filters import filtered_sql, row_filters, sql_in_perio
 from app.features.reports.pinned_files import PinnedFiles, with_description
 from app.features.reports.reporter import SECONDS_MAX, timeout_error
 from app.features.sql.computed import query_context
-from app.features.sql.saved_queries import Query
+from app.features.sql.saved_queries import Query, built_in_names, built_in_query
 from app.node.services import Services
 from app.writes.job_refs import lookup_job
 from engine.core import limits
@@ -59,6 +59,7 @@ from engine.model.kinds.report import PinnedFile, ReportPart
 from engine.model.parameter import names_in
 from engine.model.run_view import RunView
 from engine.model.saved_query import distinct_columns, distinct_names
+from engine.model.validation.reader import one_of
 from engine.model.workflows.workflow import is_step
 
 Drawn = TypeVar("Drawn", ViewChart, ViewFigure)
@@ -132,10 +133,16 @@ class ReportGenerator:
             self._has_steps = is_step(job_id)
         if definition is not None:
             return self._assemble(name, definition)
-        from app.features.reports.named_queries import run_named_query  # only extensions need it
-
         self.has_rows = True
-        return kinds.get(name).write(partial(run_named_query, self.run), self._parameters)
+        return kinds.get(name).write(self._built_in_rows, self._parameters)
+
+    def _built_in_rows(self, name: str) -> list[tuple[Any, ...]]:
+        """Return the rows of a built-in query, for an extension's report."""
+        if name not in built_in_names():
+            raise not_found("query", name, one_of(name, built_in_names()))
+        query = built_in_query(name)
+        result, _ = take_summary(self.run(query, {}), query.spec.columns)
+        return [*result_table(name, "", result, query.spec.columns).rows]
 
     def run(self, query: Query, arguments: Mapping[str, Any], sql: str = "") -> QueryResult:
         """Run a saved query, or `sql` that contains it, over the report's rows. Times are local."""

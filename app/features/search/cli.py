@@ -36,11 +36,11 @@ def search(
     table = [{**result, "id": result["params"].get("id", "")} for result in results]
     show(results, output, rows(table, COLUMNS))
     if output is Output.TABLE:
-        if filters := ", ".join(entry["text"] for entry in response.get("filters", ())):
+        if filters := ", ".join(entry["text"] for entry in response["filters"]):
             typer.echo(f"only: {filters}", err=True)
-        if note := response.get("note"):
+        if note := response["note"]:
             typer.echo(note, err=True)
-    for hint in response.get("hints", ()):  # older nodes send none
+    for hint in response["hints"]:
         typer.echo(hint, err=True)
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import json
 import re
 from collections.abc import Iterator
 from functools import cache
@@ -55,12 +54,7 @@ def pages(folder: Path = FOLDER) -> dict[str, Path]:
 
 
 def read_page(name: str) -> tuple[str, str] | None:
-    """Return a page's current name and its text, given its name in any release.
-
-    The name may lack its chapter, if only one page has it.
-    """
-    former = json.loads(Path(__file__).with_name("former_pages.json").read_bytes())
-    name = former.get(name, name)
+    """Return a page's full name and its text. `name` may lack a chapter if it is unambiguous."""
     namesakes = [page for page in pages() if page.rpartition("/")[2] == name]
     if name not in pages() and len(namesakes) == 1:
         name = namesakes[0]

@@ -177,7 +177,7 @@ def join(
     if no_start:
         _print_start_command("worker", data_dir, config)
     else:
-        worker(context, commands=commands, users=users, data_dir=data_dir, config=config)
+        worker(commands=commands, users=users, data_dir=data_dir, config=config)
 
 
 def _check_service_flags(

@@ -290,7 +290,7 @@ def upgrade(
             "version": version or "",
             "resolve": decided,
             "dry_run": dry_run,
-            **({"unset": unset} if unset else {}),  # earlier releases reject the field
+            "unset": unset or [],
         }
         # The node validates the sides in `resolve`.
         data = client.jobs.upgrade(ref, cast("types.UpgradeRequest", request))
@@ -390,7 +390,7 @@ def add_catalogue(
         client.request("POST", "/api/v1/repositories", document=document)
     for change in plan["changes"]:
         write(f"{change['resource'].partition('/')[2]} will be published")
-    for text in (*plan["faults"], *plan["warnings"]):
+    for text in (*plan["errors"], *plan["warnings"]):
         print_warning(text)
     write(f"catalogue {name} added; for its state, run: chronosctl config repository status {name}")
 

@@ -25,7 +25,6 @@ from app.node.peers import Peers
 from engine.core.clock import Clock
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.core.lazy_imports import httpx
 from engine.core.rates import parse_rate
 from engine.model.events.hooks import SENDERS
 from engine.model.kinds.bin import KEY, BinSpec, PlayedAnswer
@@ -262,19 +261,14 @@ class Studio:
         return CaptureList(captures, missing)
 
     async def _query_node(self, url: str, question: CaptureQuery) -> list[Capture]:
-        try:
-            data = await call_node(
-                url,
-                self._tokens,
-                "POST",
-                PATH,
-                msgspec.to_builtins(question),
-                within_s=BODY_TIMEOUT_S if question.at_us else LIST_TIMEOUT_S,
-            )
-        except httpx.HTTPStatusError as error:
-            if error.response.status_code < httpx.codes.INTERNAL_SERVER_ERROR:
-                return []  # an older release without request bins
-            raise
+        data = await call_node(
+            url,
+            self._tokens,
+            "POST",
+            PATH,
+            msgspec.to_builtins(question),
+            within_s=BODY_TIMEOUT_S if question.at_us else LIST_TIMEOUT_S,
+        )
         return msgspec.convert(data, list[Capture])
 
     def _other_nodes(self) -> list[tuple[str, str]]:

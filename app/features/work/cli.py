@@ -124,8 +124,6 @@ def repair(
         "force": force,
         "parallel": parallel,
         "note": note,
-    }
-    newer_options = {  # a node of an earlier release would refuse them even with their defaults
         "exclude": excluded,
         "from_steps": from_steps,
         "mark_wrong": mark_wrong,
@@ -133,7 +131,6 @@ def repair(
         "newest_first": newest_first,
         "per_minute": per_minute,
     }
-    options |= {name: value for name, value in newer_options.items() if value}
     if dates:
         if tags or incidents or until or since != DEFAULT_PERIOD or not jobs:
             reason = "needs the names of jobs, and replaces --since, --until, --tag and --incident"

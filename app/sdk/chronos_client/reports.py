@@ -143,7 +143,6 @@ class Reports:
         pieces = _pieces(lines)
         try:
             document = self._completion(run, pieces, outcome, REQUEST_TIMEOUT_S)
-            # An older node refuses these fields, and then takes the response.
             document |= _reported_values(run) | {"status_code": status}
             self._send(run, "complete", document, REQUEST_TIMEOUT_S)
         except (ApiError, Unreachable) as error:

@@ -1,4 +1,4 @@
-"""Tests for the time range control, its form in the URL, and the links of earlier releases."""
+"""Tests for the time range control and its form in the URL."""
 
 from __future__ import annotations
 
@@ -38,19 +38,9 @@ def control(**params: Any) -> AppTest:
         ({}, {"since": "1h"}),
         ({"since": "previous-month"}, {"since": "previous-month"}),
         ({"since": "90m"}, {"since": "90m"}),
-        ({"since": "6h", "timeline_window": "7d"}, {"since": "6h"}),
-        ({"timeline_window": "7d"}, {"since": "7d"}),
-        ({"audit_period": "1 day"}, {"since": "24h"}),
-        ({"cost_period": "This year"}, {"since": "year"}),
-        ({"report_span": "Last 30 days"}, {"since": "30d"}),
-        ({"report_span": "Chosen days"}, {"since": "1h"}),
         (
-            {"report_span": "Chosen days", "report_days": ["2025-11-20", "2025-11-22"]},
+            {"since": "2025-11-20", "until": "2025-11-23"},
             {"since": "2025-11-19T23:00:00Z", "until": "2025-11-22T23:00:00Z"},
-        ),
-        (
-            {"calendar_year": "2025"},
-            {"since": "2024-12-31T23:00:00Z", "until": "2025-12-31T23:00:00Z"},
         ),
     ],
 )
@@ -65,8 +55,8 @@ def test_invalid_range_is_reported_and_ignored(since: str) -> None:
     assert at.session_state["chosen"] == {"since": "1h"}
 
 
-def test_preset_replaces_the_range_of_an_earlier_link() -> None:
-    at = press(control(timeline_from="2025-01-01", timeline_to="2025-01-02"), "Last 7 days")
+def test_preset_replaces_a_range_of_dates() -> None:
+    at = press(control(since="2025-01-01", until="2025-01-02"), "Last 7 days")
     assert dict(at.query_params) == {"since": "7d"}
 
 

@@ -163,4 +163,4 @@ def test_costs_of_a_range_are_compared_with_as_many_days_before_it(node: PageNod
 
 def test_audit_log_is_limited_to_the_range(node: PageNode) -> None:
     assert "No matching records" in texts(node.pages.open("audit.audit", **RANGE))
-    assert table_of(node.pages.open("audit.audit", audit_period="7 days"), "audit_records").ids
+    assert table_of(node.pages.open("audit.audit", since="7d"), "audit_records").ids

@@ -280,8 +280,8 @@ def test_report_filters_come_from_the_url(node: PageNode) -> None:
     app = node.pages.open(
         "reports.reports",
         report="Reliability",
-        report_span="Chosen days",
-        report_days=["2026-11-20", "2026-11-22"],
+        since="2026-11-20",
+        until="2026-11-23",
         ns="demo",
         report_job=JOB,
         report_tag="team:data",
@@ -315,7 +315,7 @@ def write_report(node: PageNode, name: str, zone: str) -> str:
 def test_linked_stored_report_is_shown_in_its_own_time_zone(node: PageNode) -> None:
     older = write_report(node, "older-report", ZONE)
     write_report(node, "newer-report", "UTC")
-    app = node.pages.open("reports.reports", reports_view="Written by jobs", report_written=older)
+    app = node.pages.open("reports.reports", reports_tab="Scheduled", report_written=older)
     assert_rendered(app)
     assert f", {ZONE}" in unescaped_texts(app)
 

@@ -228,7 +228,7 @@ def test_django_view_is_called_once_and_needs_no_csrf_token(
 
 
 @pytest.mark.parametrize("is_followed", [False, True])
-def test_an_older_node_still_gets_the_result(is_followed: bool) -> None:
+def test_the_result_counts_even_if_its_outputs_are_refused(is_followed: bool) -> None:
     accepted: list[Any] = []
 
     def node(request: httpx.Request) -> httpx.Response:

@@ -16,5 +16,4 @@ CASES = {
 PAGES = [
     ("explore.explore", {}),
     ("explore.explore", {"view_by": "job", "selected": '{"value": [0, 1e9]}'}),
-    ("explore.calendar", {}),
 ]

@@ -93,14 +93,6 @@ def test_an_invalid_link_is_explained(node, params, message):
     assert message in error.value.replace("\\", "")
 
 
-def test_a_link_to_the_former_heatmap_opens_its_view(node):
-    former = {"calendar_job": "load", "calendar_zone": "Asia/Tokyo", "calendar_show": "Duration"}
-    node.pages.open("explore.calendar", calendar_year="2025", **former)
-    app = node.pages.open("explore.explore", **node.pages.went[-1][1])
-    assert "Duration (p95) by day" in unescaped_texts(app)
-    assert "30 runs · times in Asia/Tokyo" in unescaped_texts(app)
-
-
 def test_the_first_view_has_a_small_chart_that_opens_the_full_one(node):
     app = node.pages.open("explore.explore", **NOVEMBER)
     assert [tile[:12] for tile in panel_texts(app, "tile")] == ["load 1.0 min"]

@@ -67,7 +67,7 @@ def test_crontab_is_reimported_after_both_sides_changed(
         return str(document["schedule"])
 
     def paste(text: str) -> None:
-        page.goto(f"{console}/import_jobs?import_system=cron")
+        page.goto(f"{console}/import_wizard?source=crontab")
         idle(page)
         page.wait_for_url("**/import_wizard?*")
         idle(page)

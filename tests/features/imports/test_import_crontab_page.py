@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 from streamlit.testing.v1 import AppTest
 
-from app.console.former_pages import FORMER_PAGES
 from tests.kit.page_node import (
     URL,
     PageNode,
@@ -112,20 +111,9 @@ def test_an_edited_file_updates_its_job(node: PageNode) -> None:
     )
 
 
-@pytest.mark.parametrize(
-    ("page", "params", "expected"),
-    [
-        ("import_crontab", {}, {"source": "crontab"}),
-        ("import_history", {"import_job": "etl"}, {"source": "history", "import_job": "etl"}),
-        ("import_jobs", {}, {"source": "kubernetes"}),
-        ("import_jobs", {"import_system": "cron"}, {"source": "crontab"}),
-    ],
-)
-def test_old_urls_redirect(
-    node: PageNode, page: str, params: dict[str, str], expected: dict[str, str]
-) -> None:
-    node.pages.open(page if page in FORMER_PAGES else f"imports.{page}", **params)
-    assert node.pages.went[-1] == ("import_wizard", expected)
+def test_the_link_to_import_history_opens_the_wizard(node: PageNode) -> None:
+    node.pages.open("imports.import_history", import_job="etl")
+    assert node.pages.went[-1] == ("import_wizard", {"source": "history", "import_job": "etl"})
 
 
 def test_encoding_can_be_selected(node: PageNode) -> None:

@@ -60,11 +60,6 @@ def test_form_and_yaml_are_views_of_one_draft(node: PageNode) -> None:
     assert (saved["description"], saved["timeout"]) == ("from the form", "8m")
 
 
-def test_former_url_opens_the_yaml(node: PageNode) -> None:
-    node.pages.open("job_text", id="job_1")
-    assert node.pages.went[-1] == ("editor", {"id": "job_1", "view": "YAML"})
-
-
 def test_pasted_yaml_keeps_what_the_form_does_not_edit(node: PageNode) -> None:
     node.create_job("upstream")
     app = node.pages.open("jobs.editor", view="YAML")
@@ -315,7 +310,7 @@ def test_import_opens_chronos_yaml_in_the_editor(node: PageNode) -> None:
 
 
 def test_scheduled_report_is_the_one_on_screen(node: PageNode) -> None:
-    params = {"report_span": "Last 30 days", "report_slo": "99.9", "report_tag": "team=data"}
+    params = {"since": "30d", "report_slo": "99.9", "report_tag": "team=data"}
     app = node.pages.open("reports.reports", report="Reliability", ns="finance", **params)
     press(app, "Schedule report")
     app = node.pages.open("jobs.editor", ns="finance", **node.pages.went[-1][1])

@@ -293,9 +293,8 @@ def test_upcoming_lists_the_enabled_jobs_of_the_namespace_by_next_run(node: Page
     for name, schedule in schedules.items():
         node.create_job(name, namespace="soon", schedule=schedule, enabled=True)
     node.create_job("disabled", namespace="soon", enabled=False)
-    node.pages.open("upcoming")
-    page, params = node.pages.went[-1]
-    assert table_of(node.pages.open(f"jobs.{page}", ns="soon", **params), "jobs")["Job"] == [
+    params = {"jobs_state": "enabled", "sort": "next_run"}
+    assert table_of(node.pages.open("jobs.jobs", ns="soon", **params), "jobs")["Job"] == [
         "b-sooner",
         "a-later",
         "c",
@@ -335,14 +334,6 @@ def test_definition_leaves_out_default_values(node: PageNode, target: dict[str, 
     assert yaml.safe_load(app.code[0].value) == document
     assert "Comments" not in texts(app)
     assert "concurrency" in app.toggle[0].set_value(True).run().code[0].value
-
-
-def test_former_tab_name_opens_the_tab_that_replaced_it(node: PageNode) -> None:
-    node.pages.open("jobs.job", id="job_1", job_tab="Why", why_at=AT)
-    assert node.pages.went[-1] == (
-        "job",
-        {"id": "job_1", "job_tab": "Runs", "runs_view": "Troubleshoot", "why_at": AT},
-    )
 
 
 def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:

@@ -37,7 +37,7 @@ def moment(time: str) -> str:
     return f"{DAY}T{time}:00+00:00"
 
 
-WINDOW = {"timeline_from": moment("14:00"), "timeline_to": moment("15:00")}
+WINDOW = {"since": moment("14:00"), "until": moment("15:00")}
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -88,7 +88,7 @@ def test_a_window_follows_the_current_time_and_extends_a_sixth_ahead(module_page
         create(
             module_pages, f"{name}/once", schedule=f"@at {fire:%Y-%m-%dT%H:%M:%SZ}", enabled=True
         )
-    at = module_pages.open("overview.timeline", timeline_window="24h")
+    at = module_pages.open("overview.timeline", since="24h")
     assert "following the current time" in texts(at)
     (chart,) = charts_of(at)
     assert "near/once" in chart.spec
@@ -121,7 +121,7 @@ def test_url_parameters_set_the_window_and_filters(module_pages: Pages) -> None:
 def test_an_invalid_window_falls_back_to_the_current_time(
     module_pages: Pages, since: str, until: str
 ) -> None:
-    at = module_pages.open("overview.timeline", timeline_from=since, timeline_to=until)
+    at = module_pages.open("overview.timeline", since=since, until=until)
     assert not at.exception
     assert "following the current time" in texts(at)
 

@@ -66,7 +66,7 @@ def test_user_resolves_a_conflict_with_the_overruled_edit(
 
     assert description() == "by us"
     with console_of(eu, tmp_path) as console:
-        page.goto(f"{console.url}/conflicts")
+        page.goto(f"{console.url}/regions?tab=conflicts")
         idle(page)
         expect(page.get_by_text("job default/orders")).to_be_visible()
         assert not accessibility_violations(page)

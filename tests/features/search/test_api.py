@@ -1,14 +1,11 @@
 from __future__ import annotations
 
-import json
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 import httpx
 import pytest
 
-from app.features.search import manual
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
@@ -116,13 +113,6 @@ async def test_pages_of_the_manual_are_found_and_read(client: httpx.AsyncClient)
     assert page.json()["data"]["text"].startswith("# ")
     for name in ("how-to/nothing", "../pyproject", "%2e%2e/README", "adr/0001-one-way-imports"):
         assert (await client.get(f"/api/v1/manual/{name}")).status_code == 404
-
-
-async def test_pages_are_read_by_their_former_names(client: httpx.AsyncClient) -> None:
-    former = json.loads(Path(manual.__file__).with_name("former_pages.json").read_text())
-    assert set(former.values()) <= manual.pages().keys()
-    page = await client.get("/api/v1/manual/how-to/have-enough-workers")
-    assert page.json()["data"]["name"] == "insights/autoscaling"
 
 
 @pytest.mark.slow

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from app.console.former_pages import FORMER_PAGES
 from app.features.search.destinations import ACTIONS, VIEWS, palette_destinations
 from app.features.search.words import query_words, score
 
@@ -50,12 +49,17 @@ def test_a_new_page_is_discovered_automatically(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("title", "path"),
-    [("Workers", "workers"), ("Cold storage", "depots"), ("Pauses", "pauses"), ("Live", "live")],
+    ("title", "page", "params"),
+    [
+        ("Workers", "cluster", {"tab": "workers"}),
+        ("Cold storage", "backups", {"tab": "depots"}),
+        ("Pauses", "jobs", {"jobs_state": "paused"}),
+        ("Live", "executions", {"executions_live": "true"}),
+    ],
 )
-def test_a_merged_page_is_found_by_its_former_name(title: str, path: str) -> None:
+def test_a_tab_or_filter_is_found_by_its_name(title: str, page: str, params: dict) -> None:
     (found,) = (entry for entry in palette_destinations() if entry.title == title)
-    assert (found.page, found.params) == (FORMER_PAGES[path].page, FORMER_PAGES[path].params)
+    assert (found.page, found.params) == (page, params)
 
 
 def test_the_pages_of_the_console_are_found() -> None:

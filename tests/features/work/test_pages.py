@@ -46,13 +46,10 @@ def test_marking_as_done_needs_a_note(node):
     assert latest_items(node) == [run]
 
 
-def test_former_urls_keep_their_filters(node):
+def test_the_list_is_filtered_by_target(node):
     run = node.finished_run(node.create_job("api", webhook={"url": "https://api.test/"}))
     node.finished_run(node.create_job("other"))
-    node.pages.open("dead_letters", dead_target="api.test:443")
-    assert listed(node, **node.pages.went[-1][1]).ids == [run]
-    node.pages.open("catch_up", job="default/api")
-    assert node.pages.went[-1] == ("work", {"work_q": "default/api"})
+    assert listed(node, work_view="List", work_target="api.test:443").ids == [run]
 
 
 def test_work_that_was_repaired_meanwhile_is_only_repeated_on_request(node):

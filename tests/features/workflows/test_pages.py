@@ -65,13 +65,11 @@ def test_workflows_are_a_filter_of_jobs_that_links_to_a_new_one(pages: Pages) ->
     pages.client.jobs.create(
         {"name": "plain", "schedule": "@daily", "webhook": {"url": "http://a"}}
     )
-    pages.open(PAGE)
-    assert pages.went == [("jobs", {"jobs_type": "workflows"})]
     assert table_of(pages.open("jobs.jobs", jobs_type="single jobs"), "jobs")["Job"] == ["plain"]
     at = pages.open("jobs.jobs", jobs_type="workflows")
     assert table_of(at, "jobs")["Job"] == ["nightly"]
     press(at, "New workflow")
-    assert pages.went[-1] == ("workflow", {"new": "1"})
+    assert pages.went[-1] == ("workflow", {})
 
 
 def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
@@ -101,7 +99,7 @@ def test_the_graph_shows_a_step_and_an_earlier_version_is_restored(module_pages:
 
 
 def test_steps_that_cannot_run_are_reported_before_and_after_saving(module_pages: Pages) -> None:
-    at = module_pages.open(PAGE, new="1")
+    at = module_pages.open(PAGE)
     step = "{type: script, config: {run: date}}"
     write(at, f"name: commands\nnodes: {{a: {step}, b: {step}, c: {{type: join}}}}")
     assert "The steps a, b cannot run yet" in at.warning[0].value
@@ -159,7 +157,7 @@ def test_the_form_of_the_selected_step_edits_the_yaml(module_pages: Pages) -> No
 @pytest.mark.slow
 @pytest.mark.usefixtures("chosen")
 def test_every_type_of_step_has_a_form(module_pages: Pages) -> None:
-    at = module_pages.open(PAGE, new="1")
+    at = module_pages.open(PAGE)
     for kind in TYPES:
         write(at, f"nodes: {{load: {{type: {kind}}}}}")
         assert not at.exception, kind
@@ -249,22 +247,6 @@ def test_a_failed_run_is_resumed_once_and_the_grid_shows_the_later_run(
     _, load, sign = (row["cells"] for row in day_rows(module_pages.open(JOB, id=workflow)))
     assert [cell["state"] for cell in load + sign if cell] == ["repaired", "waiting"]
     assert [cell["params"] for cell in sign if cell] == [{"id": resume["id"], "step": "sign"}]
-
-
-@pytest.mark.parametrize(
-    ("former", "page", "params"),
-    [
-        ({"workflow_tab": "Runs"}, "job", {}),
-        ({"workflow_tab": "Graph"}, "job", {"job_tab": "Definition"}),
-        ({"workflow_tab": "Editor", "step": "a"}, "job", {**EDITOR_PARAMS, "step": "a"}),
-        ({"run": "exe_1", "step": "a"}, "execution", {"id": "exe_1", "step": "a"}),
-    ],
-)
-def test_a_former_url_leads_to_its_replacement(
-    module_pages: Pages, former: dict[str, str], page: str, params: dict[str, str]
-) -> None:
-    module_pages.open(PAGE, id="job_1", **former)
-    assert module_pages.went == [(page, {"id": "job_1", **params})]
 
 
 @pytest.mark.slow

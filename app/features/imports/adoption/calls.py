@@ -51,12 +51,7 @@ def release_machine(client: ApiClient, host: str) -> None:
 
 def adoption_of(client: ApiClient, host: str) -> Any:
     """Return the document of an adopted machine, or None if it is not watched."""
-    try:
-        adoptions = client.request("GET", "/api/v1/adoptions")["adoptions"]
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # a node of release 0.1.4 lacks the route
-            raise
-        return None
+    adoptions = client.request("GET", "/api/v1/adoptions")["adoptions"]
     return next((adoption for adoption in adoptions if adoption["host"] == host), None)
 
 

@@ -94,16 +94,14 @@ class Copying:
         return []
 
     def finish(self, client: ApiClient) -> None:
-        """Have the machine watched. That fails with an earlier release, or without permission."""
+        """Have the machine watched. That fails without permission."""
         try:
             adopt_machine(client, self._options, self._crontabs)
         except (ApiError, Unreachable) as error:
-            is_outdated = isinstance(error, ApiError) and error.status == HTTPStatus.NOT_FOUND
-            reason = "the nodes must be upgraded first" if is_outdated else error
-            print_warning(f"no alarm will report a changed crontab or a running cron: {reason}")
+            print_warning(f"no alarm will report a changed crontab or a running cron: {error}")
 
     def _import(self, client: ApiClient, *, dry_run: bool) -> CrontabResult:
-        # A node of release 0.1.4 refuses the option `path`, so it is sent only if it has an effect.
+        # The option `path` is stored with the jobs, so it is sent only if it has an effect.
         jobs = imported_jobs(client, self._options.host).values()
         is_usual = self._cron.is_default and all(
             CRON_VARIABLES_TAG not in job["tags"] for job in jobs

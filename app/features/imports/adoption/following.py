@@ -5,14 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from functools import partial
-from http import HTTPStatus
 from itertools import groupby
 from typing import Any, Final
 
 from app.cli.output import columns_of, write
 from app.cli.session import print_notice, print_warning, refuse
 from app.client.api import ApiClient
-from app.client.errors import ApiError
 from app.features.imports.adoption.calls import (
     AdoptionOptions,
     adopt_machine,
@@ -54,13 +52,7 @@ class Following:
     def preview(self, client: ApiClient) -> None:
         """Print the job of each line, and exit unless all would run as under cron."""
         options, cron = self._options, read_cron_environment(self._options.root)
-        try:
-            result = adopt_machine(client, options, self._crontabs, dry_run=True)
-        except ApiError as error:
-            # A node of an earlier release does not have the route.
-            if error.status == HTTPStatus.NOT_FOUND:
-                refuse("this cluster cannot follow crontabs yet; upgrade its nodes and workers")
-            raise
+        result = adopt_machine(client, options, self._crontabs, dry_run=True)
         self._problems = result["problems"]
         self.jobs = {row["job"] for row in result["lines"]}
         self.new_jobs = {row["job"] for row in result["lines"] if row["action"] == "new"}

@@ -38,7 +38,7 @@ def jobs_to_disable(
         found = adopted & {f"{job['namespace']}/{job['name']}" for job in jobs}
     elif keeps_removed:
         found = set()
-    else:  # release 0.1.4 recorded no adoption
+    else:  # the machine was adopted without being watched
         origins = {name: job["tags"].get("origin", "") for name, job in enabled.items()}
         found = {name for name, origin in origins.items() if read_path(origin).kind}
     others = enabled.keys() - found
