@@ -103,7 +103,9 @@ def _new_job(console: Console) -> None:
 def _edit_job(console: Console, job: types.Job) -> None:
     """Show the form with a job's current values, for its template version or a chosen one."""
     installed, jobs = job["tags"].get(VERSION_TAG, ""), console.client.jobs
-    request: types.UpgradeRequest = {"version": installed, "adopt_edits": True}
+    # An upgrade must not ask for the installed version, which may no longer be stored.
+    version = "" if st.query_params.get("version") == "newest" else installed
+    request: types.UpgradeRequest = {"version": version, "adopt_edits": True}
     try:
         current = jobs.upgrade(job["id"], {**request, "dry_run": True})
     except ApiError as error:
@@ -163,7 +165,8 @@ def _chosen_version(
     """Return the job's version of its template, or the newest if the user chooses to upgrade."""
     ref, installed = split_ref(current["template"]), current["from_version"]
     newest = console.client.templates.read(*ref, namespace=namespace)
-    if newest["version"] == installed or st.toggle(
+    older = [each["version"] for each in newest["versions"][1:]]
+    if installed not in older or st.toggle(
         f"Upgrade to version {newest['version']}", st.query_params.get("version") == "newest"
     ):
         return newest

@@ -12,6 +12,7 @@ from playwright.sync_api import Page
 from tests.kit.browser import accessibility_violations
 from tests.kit.cluster import Node, wait_for
 from tests.kit.console import navigate
+from tests.kit.features.templates import install_outdated_digest
 
 pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
@@ -26,10 +27,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         what="the history is exported",
     )
     node.request("POST", "/api/v1/models/train", json={"job": "demo/report-build"})
-    body = {"version": "1.0.0", "name": "behind"} | {
-        "values": {"webhook_url": "https://127.0.0.1/echo", "message": "hi"}
-    }
-    behind = node.request("POST", "/api/v1/templates/notification/slack-message/install", json=body)
+    behind = install_outdated_digest(node, "behind")
     wait_for(
         lambda: node.request("GET", "/api/v1/models?job=demo/report-build")["models"],
         what="the models are trained",

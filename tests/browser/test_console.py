@@ -10,6 +10,7 @@ from playwright.sync_api import Page, expect
 from tests.kit.browser import fill
 from tests.kit.cluster import Node, wait_for
 from tests.kit.console import idle
+from tests.kit.features.templates import install_outdated_digest
 
 pytestmark = pytest.mark.browser
 
@@ -161,10 +162,7 @@ def test_user_installs_and_upgrades_a_template(node: Node, console: str, page: P
     job = node.request("GET", "/api/v1/jobs/default/http-health-check")
     assert job["enabled"]
 
-    values = {"webhook_url": "https://127.0.0.1/echo", "message": "hi"}
-    body = {"values": values, "version": "1.0.0", "name": "browser-slack"}
-    path = "/api/v1/templates/notification/slack-message/install"
-    installed = node.request("POST", path, json=body)
+    installed = install_outdated_digest(node, "browser-digest")
     page.goto(f"{console}/editor?id={installed['id']}")
     idle(page)
     fill(page, "Description", "told to the night shift")

@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
 from tests.kit.cluster import Node, wait_for
+from tests.kit.features.templates import install_outdated_digest
 
 Document = dict[str, Any]
 
@@ -100,12 +101,7 @@ def load_sample_data(node: Node) -> None:
         length = {"from": "2030-01-04T06:00:00Z", "for": "2h"} if not note else {"for": "2h"}
         request = {"scope": scope, "note": note or "the new shop front goes live", **length}
         node.request("POST", "/api/v1/pauses", json=request, headers={"X-Chronos-Actor": "ann"})
-    installed = {"webhook_url": "https://hooks.slack.com/services/T0/B0/X", "message": "Stand-up"}
-    node.request(
-        "POST",
-        "/api/v1/templates/notification/slack-message/install",
-        json={"version": "1.0.0", "name": "stand-up", "values": installed},
-    )
+    install_outdated_digest(node, "stand-up")
 
 
 def train_models(node: Node) -> None:

@@ -75,7 +75,6 @@ def init(
 
 
 def join(
-    context: typer.Context,
     token: Annotated[
         str,
         typer.Argument(

@@ -1,4 +1,4 @@
-"""Infers a template's values from a job that was edited by hand or installed by an earlier release.
+"""Infers a template's values from a job that does not store them all, as after an edit by hand.
 
 Other jobs store all their values by variable, and never need this.
 """

@@ -105,10 +105,10 @@ class TemplateInstance:
         """How the job's template version compares with the versions that are available."""
         if self.catalog_entry is None:
             return "gone"
-        if self.template is None:
-            return "version_unknown"
         newest = version_order(self.catalog_entry.newest.version) or ()
-        return "upgradable" if newest > (version_order(self.version) or ()) else "current"
+        if self.version and newest > (version_order(self.version) or ()):
+            return "upgradable"
+        return "current" if self.template else "version_unknown"
 
 
 def template_instance(job: Job, index: Index) -> TemplateInstance | None:
@@ -126,7 +126,7 @@ def installed_values(template: Template, job: Job) -> dict[str, str]:
     values = {each.name: stored[each.name] for each in template.variables if each.name in stored}
     if job.spec.template_secrets is not None:
         return values | job.spec.template_secrets
-    # An earlier release installed the job, or its request was edited by hand.
+    # The job does not store its secrets by variable, as after an edit of its request by hand.
     document = with_passwords(job_document(job), job.spec)
     if "webhook" in document:
         document["webhook"] |= unredacted_webhook(job.spec.webhook)

@@ -107,7 +107,7 @@ def _read_published(published: PublishedTemplate) -> Template | None:
     """Parse a published template version, or return None if this release rejects it."""
     try:
         (document,) = read_yaml(published.text, is_kept=True)
-        # An earlier release accepted any `#include` line as a comment.
+        # A stored version stays readable even if it names a library that does not exist.
         return parse_template(convert_texts(document, _with_libraries))
     except (InvalidDocument, ValueError):
         return None

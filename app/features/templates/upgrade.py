@@ -3,6 +3,9 @@
 This is a three-way merge by field. `base` is the old version filled with the job's original values,
 `theirs` is the new version filled in, and `mine` is the current job. A field that only one side
 changed takes that side's value. A field that both changed differently is a conflict.
+
+If the old version is no longer stored, nothing tells a manual edit from a change of the template.
+Every field that differs is then a conflict.
 """
 
 from __future__ import annotations
@@ -119,6 +122,12 @@ def merge(base: Any, mine: Any, theirs: Any, path: str = "") -> tuple[Any, list[
     return mine, [Change(path, base, mine, theirs, mine, kind)]
 
 
+def _merge_without_base(mine: Document, theirs: Document) -> tuple[Document, list[Change]]:
+    """Return `mine`, and a conflict for each field in which `theirs` differs."""
+    merged, differences = merge(theirs, mine, theirs)
+    return merged, [replace(change, base=ABSENT, kind="conflict") for change in differences]
+
+
 def _merges_by_key(base: Any, mine: Any, theirs: Any, path: str) -> bool:
     """Return whether three values are mappings that should be merged key by key."""
     return path not in ATOMIC_FIELDS and all(
@@ -161,7 +170,7 @@ def plan_upgrade(
     """Plan the upgrade of a job to the version `new` of its template.
 
     Args:
-        instance: the job. Its template must still have the version that the job was created from.
+        instance: the job.
         new: the target version. It may be the current version, to change only the values.
         supplied: the values that are missing or should change. `***` keeps the current value.
         decided: the winning side for each conflicting field. `*` covers all other conflicts.
@@ -173,8 +182,8 @@ def plan_upgrade(
     Raises:
         InvalidDocument: a value or a conflict resolution is invalid.
     """
-    old = instance.template
-    assert old is not None, "an upgrade needs the job's original template version"
+    # Without the old version, the new one's variables say where the job has its values.
+    old = instance.template or replace(new, version=instance.version)
     job = instance.job
     explicit = {key: value for key, value in supplied.items() if value not in (None, "", HIDDEN)}
     original = installed_values(old, job)
@@ -196,10 +205,12 @@ def plan_upgrade(
     after = validate_template_values(
         new, _values_for(new, original) | new_values | dict.fromkeys(unset)
     )
-    base = _normalized_document(old, before, job, defaults)
     theirs = _normalized_document(new, after, job, defaults)
     mine = _without_origin(_unredacted_document(job, job_document(job)))
-    merged, changes = merge(base, mine, theirs)
+    if instance.template:
+        merged, changes = merge(_normalized_document(old, before, job, defaults), mine, theirs)
+    else:
+        merged, changes = _merge_without_base(mine, theirs)
     disputed = {
         change.field for change in changes if change.kind == "conflict" and _is_target(change)
     }
@@ -231,6 +242,12 @@ def plan_upgrade(
         is_still_used = after.get(name) == text or not sent.isdisjoint(credentials_with(job, text))
         if is_still_used and explicit.get(name) != text:
             kept[name] = text
+    if instance.template is None:
+        # The new version may have no variable for a credential that the job still sends.
+        given = secret_values(new, explicit).values()
+        known = {text for each in (*kept.values(), *given) for text in credentials_with(job, each)}
+        unnamed = sorted(sent.intersection(hidden_credentials(job.spec.webhook)) - known)
+        kept |= {f"credential_{number}": text for number, text in enumerate(unnamed, 1)}
     check_secrets_stay(job, spec, kept, may_move_secret)
     return replace(plan, stored_secrets=secrets_to_store(new, after, explicit, spec))
 

@@ -117,7 +117,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
     if dry_run:
         would = await _preview_upgrade(services, plan, job, actor)
         return answer(_plan_document(services, instance, plan, would))
-    _refuse_unfinished(plan)
+    _refuse_unfinished(instance, plan)
     if plan.new.version == plan.old.version and not (values or unset):
         # The job is already at this version, so a repeated request does not create an empty job
         # version.
@@ -158,21 +158,14 @@ def _instance(services: Services, job: StoredJob) -> TemplateInstance:
         raise not_found(
             "template", instance.ref, "publish the template again, or edit the job manually"
         )
-    if instance.template is None:
-        reason = f"version {instance.version!r} of {instance.ref} is no longer stored"
-        hint = (
-            "edit the job manually: without that version, local edits cannot be separated "
-            "from the template"
-        )
-        raise Refusal("CONFLICT", reason, [Problem("version", reason, hint)])
     return instance
 
 
 def _target_version(instance: TemplateInstance, version: str, values: Document) -> Template:
     assert instance.catalog_entry is not None, "the caller has checked that the template exists"
-    assert instance.template is not None, "the caller has checked that the version exists"
     if not version:
-        installed = installed_values(instance.template, instance.job)
+        template = instance.template or instance.catalog_entry.newest
+        installed = installed_values(template, instance.job)
         given = {name: value for name, value in values.items() if value not in (None, "", HIDDEN)}
         return default_version(instance.catalog_entry, installed | given)
     new = instance.catalog_entry.version(version) if isinstance(version, str) else None
@@ -184,7 +177,7 @@ def _target_version(instance: TemplateInstance, version: str, values: Document) 
     return new
 
 
-def _refuse_unfinished(plan: UpgradePlan) -> None:
+def _refuse_unfinished(instance: TemplateInstance, plan: UpgradePlan) -> None:
     """Refuse an upgrade plan that has missing values or unresolved conflicts."""
     if plan.needs:
         raise InvalidDocument(
@@ -192,17 +185,15 @@ def _refuse_unfinished(plan: UpgradePlan) -> None:
             for variable, reason in plan.needs
         )
     if plan.conflicts:
+        message = "the job and the template both changed"
+        reason = "was changed in both the job and the template"
+        if instance.template is None:
+            message = f"version {instance.version} is no longer stored, so choose a side for"
+            reason = "differs between the job and the new version"
         raise Refusal(
             "CONFLICT",
-            "the job and the template both changed " + ", ".join(plan.conflicts),
-            [
-                Problem(
-                    name,
-                    "was changed in both the job and the template",
-                    "set resolve to mine or theirs",
-                )
-                for name in plan.conflicts
-            ],
+            f"{message} {', '.join(plan.conflicts)}",
+            [Problem(name, reason, "set resolve to mine or theirs") for name in plan.conflicts],
         )
 
 

@@ -34,37 +34,3 @@ job:
       include_global_state: false
   timeout: 2m
   retry_policy: {max_attempts: 3, initial_interval: 30s, max_interval: 5m}
----
-category: backup
-name: opensearch-snapshot
-version: "1.0.0"
-title: OpenSearch snapshot
-description: >-
-  Starts a snapshot in a registered repository, and names it after the date. The run does not wait
-  for the result.
-icon: database
-tags: [opensearch, snapshot, starts-only, untested]
-documentation: https://docs.opensearch.org/latest/api-reference/snapshots/create-snapshot/
-variables:
-  opensearch_url: {type: url, title: OpenSearch, required: true, example: "https://search.example.org:9200"}
-  username: {title: User, required: true, example: snapshots}
-  password: {type: secret, title: Password, required: true}
-  repository: {title: Repository, default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
-  prefix: {title: Name prefix, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
-  indices: {title: Indices, description: "Comma-separated names or patterns.", default: "*,-.opendistro*"}
-  schedule: {type: cron, title: Schedule, default: "30 1 * * *"}
-  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
-job:
-  schedule: "{{schedule}}"
-  timezone: "{{timezone}}"
-  webhook:
-    url: "{{opensearch_url}}/_snapshot/{{repository}}/%3C{{prefix}}-%7Bnow%2Fd%7D%3E"
-    method: PUT
-    headers: {Content-Type: application/json}
-    auth: {type: basic, username: "{{username}}", password: "{{password}}"}
-    body:
-      indices: "{{indices}}"
-      ignore_unavailable: true
-      include_global_state: false
-  timeout: 2m
-  retry_policy: {max_attempts: 3, initial_interval: 30s, max_interval: 5m}

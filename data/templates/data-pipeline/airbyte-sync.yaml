@@ -27,31 +27,3 @@ job:
     auth: {type: bearer, token: "{{token}}"}
     body: {connectionId: "{{connection}}", jobType: "{{job_type}}"}
   timeout: 1m
----
-category: data-pipeline
-name: airbyte-sync
-version: "1.0.0"
-title: Airbyte sync
-description: >-
-  Starts a sync of a connection. If a sync is already running, Airbyte rejects the request and the
-  run reports that.
-icon: sync_alt
-tags: [airbyte, elt, sync]
-documentation: https://reference.airbyte.com/reference/createjob
-variables:
-  airbyte_url: {type: url, title: Airbyte API, description: "For a self-hosted server: https://<host>/api/public/v1", default: "https://api.airbyte.com/v1"}
-  token: {type: secret, title: Access token, required: true}
-  connection: {title: Connection, description: The UUID of the connection., required: true, example: 9924bcd0-99be-453d-ba47-c2c9766f7da5, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"}
-  job_type: {type: enum, title: Action, choices: [sync, reset], default: sync}
-  schedule: {type: cron, title: Schedule, default: "0 4 * * *"}
-  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
-job:
-  schedule: "{{schedule}}"
-  timezone: "{{timezone}}"
-  webhook:
-    url: "{{airbyte_url}}/jobs"
-    method: POST
-    headers: {Content-Type: application/json, Accept: application/json}
-    auth: {type: bearer, token: "{{token}}"}
-    body: {connectionId: "{{connection}}", jobType: "{{job_type}}"}
-  timeout: 1m

@@ -30,27 +30,3 @@ job:
         - {type: section, text: {type: mrkdwn, text: "{{message}}"}}
   timeout: 15s
   missed_run_policy: ignore
----
-category: notification
-name: slack-message
-version: "1.0.0"
-title: Slack message
-description: >-
-  Posts a message to the channel of an incoming webhook.
-icon: chat
-tags: [slack, chat]
-documentation: https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks/
-variables:
-  webhook_url: {type: secret, title: Webhook URL, description: "Copy it from Slack. Anyone who has it can post.", required: true, pattern: "https://\\S+", example: "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX"}
-  message: {title: Message, description: Text in Slack's mrkdwn format., required: true, example: "Stand-up in five minutes: <https://meet.example.org|join>", max: 1000}
-  schedule: {type: cron, title: Schedule, default: "0 9 * * 1-5"}
-  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
-job:
-  schedule: "{{schedule}}"
-  timezone: "{{timezone}}"
-  webhook:
-    url: "{{webhook_url}}"
-    method: POST
-    headers: {Content-Type: application/json}
-    body: {text: "{{message}}"}
-  timeout: 30s

@@ -62,9 +62,10 @@ async def test_a_category_and_a_tag_narrow_the_list(client: httpx.AsyncClient) -
 async def test_a_template_lists_its_variables_and_versions(client: httpx.AsyncClient) -> None:
     template = await data(await client.get(SLACK))
     assert template["variables"]["webhook_url"]["type"] == "secret"
-    assert [version["version"] for version in template["versions"]] == ["1.1.0", "1.0.0"]
-    old = await data(await client.get(SLACK, params={"version": "1.0.0"}))
-    assert "heading" not in old["variables"]
+    slurm = "/api/v1/templates/data-pipeline/slurm-batch-job"
+    old = await data(await client.get(slurm, params={"version": "1.0.0"}))
+    assert old["version"] == "1.0.0"
+    assert [version["version"] for version in old["versions"]] == ["1.1.0", "1.0.0"]
     assert (await client.get(SLACK, params={"version": "9.9.9"})).status_code == 404
 
 
@@ -366,12 +367,19 @@ async def test_a_dry_run_checks_and_publishes_nothing(
 
 async def test_withdrawing_a_template_keeps_its_jobs(client: httpx.AsyncClient) -> None:
     job = await installed(client)
+    await data(await publish(client, custom_template("1.0.1")), 201)
     await data(await publish(client, NEWER), 201)
     path = "/api/v1/templates/reporting/sales-digest"
     await data(await client.delete(path, params={"version": "1.0.0"}))
     listed = await data(await client.get("/api/v1/templates/instances"))
+    assert listed["instances"][0]["state"] == "upgradable"
+    refused = await upgrade(client, job)
+    assert (refused.status_code, "1.0.0 is no longer stored" in refused.text) == (409, True)
+    done = await data(await upgrade(client, job, resolve={"*": "theirs"}))
+    assert done["job"]["tags"]["chronos-template-version"] == "1.1.0"
+    await data(await client.delete(path, params={"version": "1.1.0"}))
+    listed = await data(await client.get("/api/v1/templates/instances"))
     assert listed["instances"][0]["state"] == "version_unknown"
-    assert (await upgrade(client, job)).status_code == 409
     await data(await client.delete(path))
     listed = await data(await client.get("/api/v1/templates/instances"))
     assert listed["instances"][0]["state"] == "gone"

@@ -71,12 +71,11 @@ class Run:
 
 
 class BackupJob:
-    def __init__(self, node, subject, version=None, **values):
+    def __init__(self, node, subject, **values):
         self.node, self.subject = node, subject
         self.name = f"{type(subject).__name__.lower()}-{next(NUMBERS)}"
         self.path = f"/api/v1/jobs/default/{self.name}"
         body = {"name": self.name, "enabled": False, "values": as_strings(subject.values | values)}
-        body |= {"version": version} if version else {}
         node.request("POST", f"/api/v1/templates/{subject.template}/install", json=body)
         # The job gets the subject's version of the program, and none of this machine's settings.
         job = json.dumps(node.request("GET", self.path))
@@ -188,23 +187,6 @@ def give_to(user, folder):
 
 
 # ---- the contract -------------------------------------------------------------------------------
-
-
-@every_template
-@pytest.mark.parametrize("version", ["1.0.0", "2.0.0"])
-def test_an_upgraded_job_reports_its_size_and_leaves_the_source_alone(node, subject, version):
-    job = BackupJob(node, subject, version=version)
-    job.run()
-    subject.keep_only(8)
-    before = {file: file.read_bytes() for file in subject.source.iterdir()}
-    run = job.change().run()
-    assert {file: file.read_bytes() for file in subject.source.iterdir()} == before
-    assert (run.is_verified, run.warnings) == (True, "")
-    assert job.restore(run) == subject.items()
-    assert int(run.outputs["bytes"]) > 200_000
-    assert {run.outputs.get("rows", "8"), run.outputs.get("files", "8")} == {"8"}
-    if "keep" in subject.values:
-        assert list(subject.destination.iterdir()) == [Path(run.outputs["backup_copy"])]
 
 
 @every_template

@@ -26,7 +26,7 @@ def test_templates_are_searched_and_their_variables_shown(run: Run) -> None:
     assert "slack-message" in listed.output.splitlines()[1]
     output = run("template", "get", SLACK).output
     assert "webhook_url*" in output
-    assert "1.1.0, 1.0.0" in output
+    assert "1.1.0" in output
 
 
 @pytest.mark.main_path

@@ -116,6 +116,19 @@ def test_upgrade_is_disabled_until_conflicts_are_resolved(module_pages: Pages) -
     assert module_pages.went == [("job", {"id": identity})]
 
 
+def test_a_job_whose_version_was_withdrawn_is_upgraded(module_pages: Pages) -> None:
+    client, identity = module_pages.client, install_digest(module_pages, "withdrawn")
+    publish_yaml(client, custom_template("1.1.0", timeout="2m"), "withdrawn")
+    params = {"namespace": "withdrawn", "version": "1.0.0"}
+    client.request("DELETE", "/api/v1/templates/reporting/sales-digest", params)
+    at = module_pages.open("templates.template", job=identity, version="newest")
+    assert labelled(at.button, "Upgrade").disabled
+    (choice,) = at.segmented_control
+    choice.set_value("theirs").run()
+    press(at, "Upgrade")
+    assert client.jobs.read(identity)["timeout"] == "2m"
+
+
 def test_upgrade_prompts_for_a_missing_value(module_pages: Pages) -> None:
     client, identity = module_pages.client, install_digest(module_pages, "needs")
     client.jobs.patch(identity, {"webhook": {"auth": None}})

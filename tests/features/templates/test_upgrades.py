@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from app.api.merge import merged
 from app.features.templates.instances import TemplateInstance, job_from_template
 from app.features.templates.marketplace import CatalogEntry, built_in
 from app.features.templates.upgrade import plan_upgrade
@@ -69,3 +70,37 @@ def test_a_stored_token_is_not_sent_to_another_server() -> None:
     assert plan_upgrade(
         instance, template, moved | {names["secret"]: "new"}, {}, Defaults()
     ).changes
+
+
+def job_of_a_removed_version(name: str, **edits: object) -> tuple[TemplateInstance, Template]:
+    (shelf,) = (shelf for shelf in built_in() if shelf.newest.name == name)
+    template = shelf.newest
+    document = job_from_template(
+        template, validate_template_values(template, sample_values(template))
+    )
+    spec, _ = parse_job(merged(document, edits))
+    return TemplateInstance(known("job_a", spec), template.ref, "0.9.0", shelf), template
+
+
+def test_without_its_version_every_difference_of_a_job_is_a_conflict() -> None:
+    instance, new = job_of_a_removed_version("postgres-backup", description="Ours", timeout="7m")
+    assert instance.state == "upgradable"
+    assert set(plan_upgrade(instance, new, {}, {}, Defaults()).conflicts) == {
+        "description",
+        "timeout",
+    }
+    plan = plan_upgrade(instance, new, {}, {"description": "mine", "*": "theirs"}, Defaults())
+    assert (plan.conflicts, plan.document["description"]) == ([], "Ours")
+    assert plan.document["timeout"] != "7m"
+    assert plan.document["tags"]["chronos-template-version"] == new.version
+
+
+def test_a_credential_without_a_variable_is_not_sent_to_another_server() -> None:
+    webhook = {"headers": {"X-Api-Key": "of-the-old-version"}}
+    instance, new = job_of_a_removed_version("grafana-annotation", webhook=webhook)
+    names = {variable.type: variable.name for variable in new.variables}
+    moved = {names["url"]: "https://other.example.org", names["secret"]: "new"}
+    sides = {"webhook.headers.X-Api-Key": "mine", "*": "theirs"}
+    with pytest.raises(InvalidDocument, match="was given for another server"):
+        plan_upgrade(instance, new, moved, sides, Defaults())
+    assert not plan_upgrade(instance, new, moved, {"*": "theirs"}, Defaults()).conflicts

@@ -5,8 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 import httpx
+import yaml
 
 from app.features.templates.calls import publish_yaml
+from tests.kit.cluster import Node
 from tests.kit.fixtures.pages import Pages
 
 if TYPE_CHECKING:
@@ -77,3 +79,13 @@ def install_digest(pages: Pages, namespace: str) -> str:
 def labelled(elements, label: str):
     (element,) = (element for element in elements if label in element.label)
     return element
+
+
+def install_outdated_digest(node: Node, name: str) -> Any:
+    """Return a job from the custom template, of which a newer version is then published."""
+    node.request("POST", "/api/v1/templates", json=yaml.safe_load(custom_template()))
+    request = {"name": name, "values": {"team": "emea", "token": "s3cret-token"}}
+    job = node.request("POST", "/api/v1/templates/reporting/sales-digest/install", json=request)
+    newer = custom_template("1.1.0", changes="Lists 20 deals.", limit=20, timeout="2m")
+    node.request("POST", "/api/v1/templates", json=yaml.safe_load(newer))
+    return job
