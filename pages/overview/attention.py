@@ -178,7 +178,7 @@ def _unrecorded_alarms(
     recorded = {row.get("alarm_key") for row in incidents}
     alarms = {
         row["message"]: Alarm(row["code"], row["message"], row["subject"], row["namespace"])
-        for row in status["alarm_details"]
+        for row in status.get("alarm_details", ())
     }
     for message in dict.fromkeys(status["alarms"]):
         if not (alarm := alarms.get(message)) or recorded.isdisjoint((alarm.key, alarm.text_key)):

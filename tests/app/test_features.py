@@ -146,7 +146,7 @@ async def test_a_slow_import_delays_only_the_requests_that_need_it(client, monke
     [
         ({"routes": (Routes("api:router", under="/api/v1/x"),)}, "under as a tuple of str"),
         ({"routes": Routes("api:router")}, "routes as a tuple of Routes"),
-        ({"commands": (Command("audit", "cli:app", Heading.BUILD),)}, "audit, which already"),
+        ({"commands": (Command("access", "cli:app", Heading.BUILD),)}, "access, which already"),
         ({"commands": (Command("config", "cli:app"),)}, "config, which already"),
         ({"setup": "wiring:setup"}, "setup, which only built-in features"),
         ({"server_commands": ("cli:serve",)}, "server_commands, which only built-in features"),

@@ -535,7 +535,7 @@ def test_bulk_change_is_applied_and_undone(run: Run, tmp_path: Path) -> None:
     assert json_output(run("job", "get", "default/nightly", "-o", "json"))["tags"] == {}
     assert run("job", "bulk", "do", "delete").exit_code == 2
     for pair in (("tags=null", "tags.a=b"), ("tags.a=b", "tags=null"), ("timezone",)):
-        refused = run(*change[:4], *(arg for assignment in pair for arg in ("--set", assignment)))
+        refused = run(*change[:5], *(arg for assignment in pair for arg in ("--set", assignment)))
         assert (refused.exit_code, "--set" in refused.stderr) == (2, True)
 
 

@@ -133,7 +133,7 @@ def test_lists_that_the_node_cannot_filter_take_a_namespace(run):
             "all",
         )
         assert started.exit_code == 0, started.output
-    for words in (["job", "pauses"], ["job", "backfill", "list"]):
+    for words in (["pauses"], ["backfill", "list"]):
         assert len(run("job", *words, "-o", "name").stdout.split()) == 2
         assert len(run("job", *words, "-n", "ops", "-o", "name").stdout.split()) == 1
 

@@ -64,7 +64,7 @@ def ok_response(data: Any) -> tuple[int, Any]:
 
 def test_result_is_the_data_of_the_envelope(client: ApiClient, script: Script) -> None:
     script.answers = [ok_response({"jobs": [], "total": 0})]
-    assert client.jobs.list(q="a b", namespace=None) == {"jobs": [], "total": 0}
+    assert client.request("GET", "/api/v1/jobs", {"q": "a b"}) == {"jobs": [], "total": 0}
     method, path, headers, _ = script.asked[0]
     assert (method, path) == ("GET", "/api/v1/jobs?q=a+b")
     assert headers["Authorization"] == "Bearer key-1"
@@ -117,7 +117,7 @@ def test_write_is_retried_with_the_same_idempotency_key(client: ApiClient, scrip
 def test_reference_is_escaped_in_the_path(client: ApiClient, script: Script) -> None:
     script.answers = [ok_response({})]
     client.jobs.read("a b?limit=1#x")
-    assert script.asked[0][1] == "/api/v1/jobs/a%20b%3Flimit%3D1%23x"
+    assert script.asked[0][1] == "/api/v1/jobs/default/a%20b%3Flimit%3D1%23x"
 
 
 def test_update_sends_if_match(client: ApiClient, script: Script) -> None:

@@ -50,7 +50,7 @@ def test_a_later_capture_is_not_resent(node: PageNode) -> None:
     assert len(node.client.bins.list_captures("resent")["captures"]) == 2
 
 
-@pytest.mark.parametrize("kind", ["job", "run"])
+@pytest.mark.parametrize("kind", ["job", "trigger"])
 def test_a_later_capture_is_not_converted(node: PageNode, kind: str) -> None:
     at, url = open_capture(node, kind, "Convert")
     if kind == "trigger":

@@ -142,7 +142,7 @@ def test_two_executions_are_compared(run: Run, served_api_node: ApiNode) -> None
     assert same.exit_code == 0, same.output
     assert "both runs match" in same.stdout
     worse = run(
-        "replay", "compare", first, finished_run(run, served_api_node, AttemptOutcome.FAILED)
+        "run", "replay", "compare", first, finished_run(run, served_api_node, AttemptOutcome.FAILED)
     )
     assert worse.exit_code == 1
     assert "first difference: attempt 1, outcome" in worse.stdout
@@ -163,7 +163,7 @@ def test_an_export_is_written_and_stepped_through_without_a_node(
     assert identity in page.read_text(encoding="utf-8")
     result = run("run", "replay", "export", identity, "--format", "json", "-b", "complete")
     file.write_text(result.stdout, encoding="utf-8")
-    walk = run("--url", "http://127.0.0.1:9", "replay", "import", str(file), stdin="c\n")
+    walk = run("--url", "http://127.0.0.1:9", "run", "replay", "import", str(file), stdin="c\n")
     assert walk.exit_code == 0, walk.output
     assert "stops at: complete" in walk.stdout
 

@@ -117,9 +117,9 @@ def test_upgrade_is_disabled_until_conflicts_are_resolved(module_pages: Pages) -
 
 
 def test_a_job_whose_version_was_withdrawn_is_upgraded(module_pages: Pages) -> None:
-    client, identity = module_pages.client, install_digest(module_pages, "withdrawn")
-    publish_yaml(client, custom_template("1.1.0", timeout="2m"), "withdrawn")
-    params = {"namespace": "withdrawn", "version": "1.0.0"}
+    client, identity = module_pages.client, install_digest(module_pages, "unknown")
+    publish_yaml(client, custom_template("1.1.0", timeout="2m"), "unknown")
+    params = {"namespace": "unknown", "version": "1.0.0"}
     client.request("DELETE", "/api/v1/templates/reporting/sales-digest", params)
     at = module_pages.open("templates.template", job=identity, version="newest")
     assert labelled(at.button, "Upgrade").disabled
