@@ -51,5 +51,5 @@ def test_every_feature_has_a_main_path(feature):
 
 def test_no_two_features_declare_the_same_command():
     commands = (command for feature in builtin_features() for command in feature.commands)
-    names = Counter(name for command in commands for name in command.names)
+    names = Counter(command.name for command in commands)
     assert [name for name, count in names.items() if count > 1] == []
