@@ -22,7 +22,8 @@ def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Fi
     Each bar runs from the run's start to its median finish, and on to its 90th percentile finish.
     Runs that have finished are drawn in another color.
     """
-    bars = [(_batch_row_name(job), run) for job in ends for run in job["runs"]]
+    # A job without listed runs gets one bar for its whole span.
+    bars = [(_batch_row_name(job), run) for job in ends for run in job.get("runs") or [job]]
     clock = chart_clock_for((run[name] for _, run in bars for name in ("begins", "p90")), zone)
     traces = []
     for name, since, until, color, has_finished in (
