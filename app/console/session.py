@@ -17,6 +17,7 @@ from app.client.policy_warnings import collect_warnings, format_warning
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 from app.console.widgets.format import clock, manual_link, plain
+from app.formats.text import ENCODING_OPTION
 from engine.core.ids import new_request_id
 from engine.guard.caller import ANONYMOUS
 
@@ -251,7 +252,7 @@ def show_failure(error: ApiError | Unreachable) -> None:
 
 def show_error(error: ApiError) -> None:
     """Show an API error, with each invalid field and a hint on how to fix it."""
-    lines = [f"**{plain(error.message)}**", ""]
+    lines = [f"**{plain(error.message.replace(ENCODING_OPTION, ''))}**", ""]
     if error.is_forbidden:
         lines.append(f"{plain(error.remedy)}.")
     for detail in [] if error.is_forbidden else error.details:

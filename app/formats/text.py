@@ -19,7 +19,9 @@ from engine.core.errors import InvalidDocument, Problem
 
 BYTES_MAX: Final = 64 << 20
 STDIN: Final = Path("-")
-ENCODING_HINT: Final = "save it as UTF-8, or specify its encoding with --encoding, such as cp1252"
+ENCODING_OPTION: Final = " with --encoding, such as cp1252"
+"""The end of the hint, which the console leaves out because it has a selector instead."""
+ENCODING_HINT: Final = f"save it as UTF-8, or specify its encoding{ENCODING_OPTION}"
 _LINE_END: Final = re.compile(r"\r\n|\r|\n")
 
 
@@ -95,8 +97,6 @@ def stream_lines(file: BinaryIO, encoding: str, length_max: int) -> Iterator[str
     number = 1
     try:
         while line := wrapper.readline(length_max + 1):
-            if "\x00" in line:
-                raise _not_text("file")
             if len(line) > length_max:
                 reason = f"is longer than {length_max} characters"
                 hint = "end each row with a line break"

@@ -107,7 +107,7 @@ def import_history(console: Console, file: UploadedFile, options_place: Any) -> 
         sheet = Sheet(file, form_of(file.name, file), encoding)
         plan, reading = plan_import(sheet, _mapping(sheet, identity), reading)
     except InvalidDocument as error:
-        show_file_problems(error)
+        show_file_problems(error, " under Value formats")
         return
     for note in filter(None, [*plan.notes, zone_note(sheet.sample(), plan, reading)]):
         st.caption(f":material/info: {plain(note)}")

@@ -11,6 +11,7 @@ from app.console.widgets.format import clock, plain
 from app.features.imports.calls import import_jobs
 from app.features.imports.detection import CRONTAB
 from app.features.imports.importers.files import ImportFile
+from app.formats.text import ENCODING_OPTION
 from pages.imports.job_options import NODE, JobOptions
 from pages.imports.missing_connections import MissingConnection
 
@@ -147,7 +148,7 @@ def missing_connection(entry: types.MissingConnection) -> MissingConnection:
 
 
 def _joined(*texts: str) -> str:
-    return " · ".join(filter(None, texts))
+    return " · ".join(filter(None, texts)).replace(ENCODING_OPTION, "")
 
 
 def _text(value: Any) -> str:

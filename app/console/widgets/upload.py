@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.widgets.format import plain
-from app.formats.text import NotUnicode, decode
+from app.formats.text import ENCODING_OPTION, NotUnicode, decode
 from engine.core.errors import InvalidDocument, Problem
 
 if TYPE_CHECKING:
@@ -76,11 +76,14 @@ def encoding_choice(key: str) -> str:
     )
 
 
-def show_file_problems(error: InvalidDocument) -> None:
-    """Show the problems with a file, each with a hint on how to fix it."""
+def show_file_problems(error: InvalidDocument, selector_place: str = "") -> None:
+    """Show the problems with a file, each with a hint on how to fix it.
+
+    `selector_place` ends the hint for another encoding, if its selector is not in sight.
+    """
     lines = []
     for problem in error.problems:
         line = f"- **{plain(problem.field)}**: {plain(problem.reason)}"
-        hint = problem.hint.partition(" with --")[0]  # the console has no command-line options
+        hint = problem.hint.replace(ENCODING_OPTION, selector_place)
         lines.append(f"{line} ({plain(hint)})" if hint else line)
     st.error("\n".join(lines), icon=":material/error:")

@@ -66,8 +66,12 @@ def test_encoding_option_is_not_suggested_where_it_does_not_exist() -> None:
 def test_binary_file_is_not_mistaken_for_another_encoding(data: bytes, encoding: str) -> None:
     with pytest.raises(InvalidDocument, match=r"is not a text file.*unpack.*spreadsheet"):
         decode(data, "x", encoding)
+
+
+def test_streamed_file_may_have_a_zero_byte_unless_it_is_binary() -> None:
+    assert list(stream_lines(io.BytesIO(b"a,b\x00c\n"), "utf-8", 100)) == ["a,b\x00c\n"]
     with pytest.raises(InvalidDocument, match="is not a text file"):
-        list(stream_lines(io.BytesIO(data), encoding or "utf-8", 1000))
+        list(stream_lines(io.BytesIO(gzip.compress(b"a", mtime=0)), "utf-8", 100))
 
 
 def test_lines_are_split_on_lf_crlf_and_cr() -> None:

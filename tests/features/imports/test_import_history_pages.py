@@ -146,7 +146,7 @@ def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None
     assert table_of(at, "import_rows")["Job"][0] == "Köln"
     at = upload(page, text.encode("cp1252"), "other.csv")
     assert "is not UTF-8" in unescaped_texts(at)
-    assert "--encoding" not in unescaped_texts(at)
+    assert "specify its encoding under Value formats" in unescaped_texts(at)
     (encoding,) = [box for box in at.selectbox if box.label == "Encoding"]
     at = encoding.set_value("cp1252").run(timeout=30)
     assert table_of(at, "import_rows")["Job"][0] == "Köln"
