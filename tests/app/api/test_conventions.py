@@ -248,9 +248,9 @@ async def test_body_is_decoded_in_its_own_encoding(
 @pytest.mark.parametrize(
     ("body", "word"),
     [
-        (TEXT.encode("cp1252"), "Köln"),
+        (TEXT.encode("cp1252"), "is not UTF-8 text"),
         (TEXT.replace("{", '{"name": "b", ', 1).encode(), "the key 'name' appears twice"),
-        (gzip.compress(TEXT.encode(), mtime=0), "compressed with gzip"),
+        (gzip.compress(TEXT.encode(), mtime=0), "is not a text file"),
         (b"// a\n{}", "JSON has no comments"),
         # Later versions of Python parse this depth.
         *([(b"[" * 1000 + b"]" * 1000, "nested")] if sys.version_info < (3, 12) else []),
