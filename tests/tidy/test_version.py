@@ -1,4 +1,7 @@
-"""Every file that states the version agrees with `engine/core/version.py`."""
+"""Every file that states the version agrees with `engine/core/version.py`.
+
+Earlier releases are known only in the `migrations` packages.
+"""
 
 import re
 import subprocess
@@ -39,6 +42,20 @@ def test_only_a_release_has_the_version_of_a_release():
 def test_the_version_is_later_than_every_recorded_release():
     releases = [path.parent.name.partition("-")[0] for path in FOLDER.glob("*/commit")]
     assert Version(VERSION) > max(map(Version, releases))
+
+
+def test_only_migrations_name_an_earlier_release():
+    releases = {path.parent.name.partition("-")[0] for path in FOLDER.glob("*/commit")}
+    number = re.compile(rf"(?<![\d.])({'|'.join(map(re.escape, releases))})(?!\.?\d)")
+    naming = [
+        f"{path.relative_to(ROOT)}: {match[0]}"
+        for package in ("engine", "analytics", "app", "pages")
+        for pattern in ("*.py", "*.sql")
+        for path in (ROOT / package).rglob(pattern)
+        if "migrations" not in path.relative_to(ROOT).parts
+        and (match := number.search(path.read_text()))
+    ]
+    assert naming == [], "Convert old data once, in a migrations package, instead of at each use."
 
 
 @pytest.mark.parametrize("program", ["chronos", "chronosctl"])

@@ -186,7 +186,7 @@ async def anomaly_analysis(
         document = await node.leader_state(
             "/internal/anomalies", lambda: node.get(anomaly_monitor).progress_document()
         )
-    except ChronosError:  # there is no leader, or it runs an earlier release
+    except ChronosError:  # there is no leader
         document = {"is_behind": True}
     progress = msgspec.convert(document, AnalysisProgress)
     visible = access_of(actor_of(request)).namespaces_with("execution:read")

@@ -447,7 +447,7 @@ async def _waits_for_slot(request: Request, job_id: str, fire_us: int) -> bool:
         return await node.leader_state(
             f"/internal/slot-wait?run={run.id}", lambda: node.dispatch.worker.is_queued(run.id)
         )
-    except ChronosError:  # there is no leader, or it runs an earlier release
+    except ChronosError:  # there is no leader
         return False
 
 

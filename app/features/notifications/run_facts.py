@@ -87,7 +87,7 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
     inputs = shown_inputs(context.inputs)
     has_unredacted_values = inputs and not services.view.sealer(run["job_id"]).is_enabled
     if has_unredacted_values:
-        # While older nodes remain, sensitive values are stored without a redacted copy.
+        # Without a cipher, sensitive values are stored without a redacted copy.
         inputs, request = {}, {"url": "", "method": request["method"]}
     options, target = request.get("options") or {}, urlsplit(shown_url(request["url"]))
     server = target.netloc or target.path.partition("/")[0]  # or the name of its connection

@@ -21,7 +21,6 @@ async def rotate_key(node: NodeContext, actor: str, request_id: str) -> Encrypti
 
     Raises:
         NotReady: the key did not reach a majority of the nodes.
-        Refused: some nodes run an older release.
     """
     keyring, proposer = node.keyring, node.gate.proposer
     await proposer.propose(RotateEncryptionKey(key=await keyring.add_key()), actor, request_id)

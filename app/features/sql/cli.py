@@ -395,7 +395,7 @@ def _save(client: ApiClient, document: Document) -> types.Query:
     name = str(document.get("name") or "?")
     refs = [f"{document.get('namespace') or 'default'}/{name}"]
     if "kind" not in document or document.get("version"):
-        refs.append(name)  # as in 0.1.2, which had no `kind`, the name alone identifies the query
+        refs.append(name)  # without `kind`, the name alone identifies the query
     for ref in refs:
         if _exists(client, ref):
             return client.queries.update(ref, query)

@@ -33,7 +33,7 @@ DEFAULT_VARIABLES: Final = {"PYTHONUNBUFFERED": "1"}
 """The variables that a job can replace. Python would otherwise hold back what it prints to a pipe,
 and lose it if the command is terminated."""
 _CLUSTER_OPTIONS: Final = ("max_wait", "conditional")
-"""The options that the cluster applies. Workers of earlier releases would refuse them."""
+"""The options that the cluster applies. Workers do not get them."""
 
 
 class UpstreamFile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

@@ -1,4 +1,4 @@
-"""Keeps the columns that release 0.1.4 added to existing tables from changing a query's meaning.
+"""Keeps the columns that were later added to existing tables from changing a query's meaning.
 
 SQL prefers a column to an alias of the same name, so a new column silently changes earlier queries.
 Later releases therefore put new columns in new views, and this list never grows.

@@ -559,7 +559,6 @@ def job_document(
         "semaphores": [name.removeprefix(f"{spec.namespace}/") for name in spec.semaphores],
         "on_full": str(spec.on_full),
         "after_last_run": str(spec.after_last_run),
-        # Omitted by default, because a region that runs an earlier release rejects the field.
         **(
             {}
             if spec.anomaly_sensitivity is Sensitivity.NORMAL
