@@ -22,6 +22,7 @@ from app.node.remote_clusters import ClusterRequestError
 from app.writes.gate import Gate
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
+from engine.core.version import VERSION
 from engine.model.kinds import KINDS
 from engine.model.runs.execution import Trigger
 from engine.raft.replica import Replica
@@ -78,6 +79,8 @@ class RegionLink:
             raise ClusterRequestError(f"{self._callee.name} does not respond")
 
     async def request(self, _method, path, document=None, params=None, **_):
+        if path == "/api/v1/cluster/status":
+            return {"version": VERSION}
         await self._travel()
         view, operation = self._callee.view, path.rpartition("/")[2]
         try:
