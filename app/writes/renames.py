@@ -53,11 +53,30 @@ def check_rename_has_effect(view: View, job: Job, document: Mapping[str, Any]) -
         raise InvalidDocument([Problem("renamed_from", reason, hint)])
 
 
-def replaced_pipeline(view: View, new: JobSpec, applied: Collection[str]) -> Job | None:
-    """Return the stored pipeline that a new one seems to be under another name.
+def refuse_undeclared_rename(
+    view: View, document: Mapping[str, Any], new: JobSpec, applied: Collection[str]
+) -> None:
+    """Refuse a new job that seems to be a stored one, which is not among the IDs in `applied`."""
+    if document.get("renamed_from", "") is None:  # its author has declared it to be new
+        return
+    if old := _replaced_pipeline(view, new, applied):
+        reason = f"{new.name} has the file and the steps of {old.name}, and would be a second job"
+        hint = (
+            f'to rename that job, add renamed_from="{old.name}" to Pipeline(...); '
+            "to keep both, add renamed_from=None"
+        )
+        raise InvalidDocument([Problem("name", reason, hint)])
+    if old := _replaced_folder_owner(view, new, applied):
+        reason = f"{new.name} does the work of {old.name}, but would start without its files"
+        hint = (
+            f"to rename that job with its working folder, add renamed_from: {old.name}; "
+            "to start anew, add renamed_from: null"
+        )
+        raise InvalidDocument([Problem("name", reason, hint)])
 
-    That has the same file and most of the steps, and is not among the IDs in `applied`.
-    """
+
+def _replaced_pipeline(view: View, new: JobSpec, applied: Collection[str]) -> Job | None:
+    """Return the stored pipeline that has the file and most of the steps of a new one."""
     if not (file := pipeline_file(new)):
         return None
     for job in view.jobs():
@@ -69,7 +88,7 @@ def replaced_pipeline(view: View, new: JobSpec, applied: Collection[str]) -> Job
     return None
 
 
-def replaced_folder_owner(view: View, new: JobSpec, applied: Collection[str]) -> Job | None:
+def _replaced_folder_owner(view: View, new: JobSpec, applied: Collection[str]) -> Job | None:
     """Return the stored job with a working folder that does the same work as a new one."""
     if not (new.code and new.keeps_folder):
         return None

@@ -33,3 +33,10 @@ def document_key(document: Mapping[str, Any]) -> str:
         raise InvalidDocument([Problem("kind", f"{shown(kind)} is not a kind", hint)])
     namespace = "" if resource_kind.is_global else document.get("namespace") or "default"
     return f"{resource_kind.name}/{namespace}/{resource_kind.name_in(document)}"
+
+
+def job_fields(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a document of the kind `job` or `workflow` as the fields of a job."""
+    if document.get("kind") == workflow_document.KIND:
+        return workflow_document.as_job(document)
+    return {name: value for name, value in document.items() if name != "kind"}

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
 import structlog
 from msgspec import structs
 
-from app.features.gitops.errors import describe_sync_error, with_source_file
+from app.features.gitops.errors import describe_sync_error
 from app.features.gitops.fetcher import Fetcher
 from app.features.gitops.job_code import CodePacker
 from app.features.gitops.plan import (
-    CommitDocument,
     Plan,
     drifted,
     known_files,
@@ -25,9 +24,9 @@ from app.features.gitops.plan import (
 from app.features.gitops.removal import remove
 from app.features.gitops.sync_warnings import with_warnings
 from app.features.gitops.templates import TemplateSync
+from app.features.gitops.validation import apply_resources, plan_commit_jobs
 from app.writes.gate import Gate
-from app.writes.refused import Refused
-from app.writes.renames import job_for
+from app.writes.job_plan import JobWriter
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
@@ -36,8 +35,7 @@ from engine.core.ids import Instant, new_request_id
 from engine.dispatch.egress import Egress
 from engine.files.store import ContentStore
 from engine.guard.repository import repository_caller
-from engine.model.jobs.job_references import creation_order
-from engine.model.kinds import KINDS
+from engine.model.document_keys import JOB
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.repository_sync import RepositorySyncState, SyncedResource
 from engine.model.resource import REPOSITORY, Resource
@@ -47,11 +45,8 @@ from engine.state.messages.repositories import NoteSync
 log = structlog.get_logger(__name__)
 
 POLL_INTERVAL_S: Final = 1.0
-MAX_CONCURRENT_UPDATES: Final = 50
-"""Maximum number of job updates that wait for the Raft log at the same time."""
 MAX_CONCURRENT_CATALOGUES: Final = 2
 """Each needs a process, or a thread for as long as its server does not respond."""
-CREATE_BATCH_SIZE: Final = 5_000
 FROM_GIT: Final = "from Git"
 
 
@@ -204,7 +199,7 @@ class GitOpsController:
         await templates.check(packer)
         try:
             await templates.publish()
-            await self._apply(repository, spec, plan, kept_now)
+            await self._apply(plan, actor, kept_now)
             if not unpacked:  # a job that seems removed may be renamed by one of those
                 await remove(view, self._gate, plan.deleted, actor, FROM_GIT)
             await templates.withdraw_removed()
@@ -228,98 +223,23 @@ class GitOpsController:
         if is_changed or synced.fault or synced.removing:
             await self._note(repository, commit, kept=kept_now, gone=plan.removed, ignored=ignored)
 
-    # ---- writing ----------------------------------------------------------------------------
+    async def _apply(self, plan: Plan, actor: str, applied: dict[str, SyncedResource]) -> None:
+        """Write the changed resources and jobs, and record their new versions in `applied`."""
 
-    async def _apply(
-        self,
-        repository: Resource,
-        spec: RepositorySpec,
-        plan: Plan,
-        applied: dict[str, SyncedResource],
-    ) -> None:
-        """Write the changed jobs and resources, and record their new versions in `applied`."""
-        actor, view = repository_caller(repository.name, spec), self._store.view
-        jobs = [definition for definition in plan.wanted.values() if definition.is_job]
-        resources = [definition for definition in plan.wanted.values() if not definition.is_job]
+        def record(key: str) -> None:
+            version = version_of(self._store.view, key)
+            applied[key] = SyncedResource(version, plan.wanted[key].digest)
 
-        async def do(definitions: Sequence[CommitDocument], work: Coroutine[Any, Any, Any]) -> None:
-            try:
-                await work
-            except InvalidDocument as error:
-                raise InvalidDocument(
-                    [with_source_file(problem, definitions) for problem in error.problems]
-                ) from None
-            applied.update(
-                (
-                    definition.key,
-                    SyncedResource(version_of(view, definition.key), definition.digest),
-                )
-                for definition in definitions
-            )
-
-        if resources:
-            resource_documents = [
-                (KINDS[definition.document["kind"]], definition.document)
-                for definition in resources
-            ]
-            await do(
-                resources,
-                self._gate.resources.apply(
-                    resource_documents,
-                    actor=actor,
-                    request_id=new_request_id(),
-                    jobs=[job.name for job in jobs],
-                ),
-            )
-
-        async def update(definition: CommitDocument, ref: str = "") -> None:
-            edit = self._gate.jobs.update(
-                ref or definition.name,
-                definition.as_job(),
-                actor=actor,
-                request_id=new_request_id(),
-                comment=FROM_GIT,
-            )
-            await do([definition], edit)
-
-        new = [definition for definition in jobs if view.job(definition.name) is None]
-        renamed = [definition for definition in new if job_for(view, definition.document)]
-        for definition in _referenced_first(renamed):  # a new job may depend on the new name
-            if job := job_for(view, definition.document):
-                await update(definition, job.id)
-        new = [definition for definition in new if definition.key not in applied]
-        if len(new) > CREATE_BATCH_SIZE:
-            new = await asyncio.to_thread(_referenced_first, new)
-        for first in range(0, len(new), CREATE_BATCH_SIZE):
-            part = new[first : first + CREATE_BATCH_SIZE]
-            documents = [definition.as_job() for definition in part]
-            await do(
-                part,
-                self._gate.jobs.create(documents, actor=actor, request_id=new_request_id()),
-            )
-        at_once, conflicting = asyncio.Semaphore(MAX_CONCURRENT_UPDATES), list[CommitDocument]()
-
-        async def try_update(definition: CommitDocument) -> None:
-            async with at_once:
-                try:
-                    await update(definition)
-                except Refused as error:
-                    if error.code != "CONFLICT":
-                        raise
-                    conflicting.append(definition)
-
-        async with asyncio.TaskGroup() as tasks:
-            for definition in jobs:
-                if definition.key not in applied:
-                    tasks.create_task(try_update(definition))
-        # A reversed dependency forms a cycle until the other job is updated.
-        for definition in _referenced_first(conflicting):
-            await update(definition)
+        await apply_resources(self._gate, plan, actor, dry_run=False)
+        for source in plan.wanted_resources:
+            record(source.key)
+        jobs, problems = await plan_commit_jobs(self._gate, plan, actor, dry_run=False)
+        InvalidDocument.raise_if_any(problems)
+        writer = JobWriter(
+            self._gate, actor, new_request_id(), FROM_GIT, lambda job: record(f"{JOB}/{job.name}")
+        )
+        await writer.write([*jobs.jobs.values()])
 
     async def _note(self, repository: Resource, commit: str, **fields: Any) -> None:
         command = NoteSync(epoch=self._epoch(), repository=repository.name, commit=commit, **fields)
         await self._store.propose(command, actor=self._node)
-
-
-def _referenced_first(jobs: Sequence[CommitDocument]) -> list[CommitDocument]:
-    return [jobs[index] for index in creation_order([job.document for job in jobs])]

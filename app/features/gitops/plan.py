@@ -26,7 +26,6 @@ from engine.model.ownership import REPOSITORY_PREFIX
 from engine.model.repository_sync import RepositorySyncState, SyncedResource
 from engine.model.resource import REPOSITORY, Resource
 from engine.model.templates.template import PublishedTemplate
-from engine.model.workflows import workflow_document
 from engine.state.view import View
 
 APPROVAL_RATIO: Final = 20
@@ -57,12 +56,6 @@ class CommitDocument(NamedTuple):
         """The resource's name, prefixed with its namespace if it has one."""
         return self.key.partition("/")[2]
 
-    def as_job(self) -> Document:
-        """Return this job or workflow document in the form of a job document."""
-        if self.document["kind"] == workflow_document.KIND:
-            return workflow_document.as_job(self.document)
-        return {name: value for name, value in self.document.items() if name != "kind"}
-
 
 @dataclass(slots=True)
 class Plan:
@@ -92,6 +85,14 @@ class Plan:
     ignored: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     hides_removal: bool = False
+
+    @property
+    def wanted_jobs(self) -> list[CommitDocument]:
+        return [source for source in self.wanted.values() if source.is_job]
+
+    @property
+    def wanted_resources(self) -> list[CommitDocument]:
+        return [source for source in self.wanted.values() if not source.is_job]
 
     @property
     def document_files(self) -> list[str]:

@@ -12,25 +12,23 @@ from msgspec import structs
 from app.api.merge import differing_fields
 from app.features.costs.breakdown import node_cost_source
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
-from app.features.gitops.errors import describe_ignored, with_source_file
+from app.features.gitops.errors import describe_ignored
 from app.features.gitops.fetcher import Fetcher, ref_of
 from app.features.gitops.job_code import CodePacker
 from app.features.gitops.plan import CommitDocument, Plan, known_files, plan_sync, version_of
 from app.features.gitops.templates import TemplateSync
+from app.features.gitops.validation import apply_resources, plan_commit_jobs
 from app.features.templates.marketplace import planned_templates
 from app.writes.gate import Gate
 from app.writes.policies import REQUEST_WARNINGS
-from app.writes.refused import Refused
-from app.writes.renames import job_for
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
-from engine.core.ids import Instant, new_request_id
+from engine.core.ids import Instant
 from engine.guard.caller import Caller
 from engine.guard.policy.rules import Violation
 from engine.guard.repository import repository_caller
 from engine.history.readable import Readable
 from engine.model.document_keys import JOB
-from engine.model.jobs.dependencies import cycle_message, find_dependency_cycle
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import VALUES_TAG, VERSION_TAG, Job
 from engine.model.kinds import KINDS
@@ -177,11 +175,7 @@ class _PreviewBuilder:
     def __init__(self, view: View, gate: Gate, actor: Caller, now: Instant):
         self._view = view
         self._gate = gate
-        self._write_options: dict[str, Any] = {
-            "actor": actor,
-            "request_id": new_request_id(),
-            "dry_run": True,
-        }
+        self._actor = actor
         self._now = now
         self.changes: list[Change] = []
         self.jobs: dict[str, PlannedJobChange] = {}
@@ -198,61 +192,32 @@ class _PreviewBuilder:
 
     async def check_plan(self, plan: Plan) -> None:
         """Dry-run all documents in a sync plan, and record what would change."""
-        jobs = [source for source in plan.wanted.values() if source.is_job]
-        resources = [source for source in plan.wanted.values() if not source.is_job]
-        if resources:
-            await self._check_resources(resources, [job.name for job in jobs])
-        waits = {}
-        for source in jobs:
-            before = job_for(self._view, source.document)
-            after = await self._preview_job(source, before)
-            if after is None:
-                continue
-            waits[source.name] = after.spec.depends_on
-            if before is None or before.version != after.version:
-                change = await asyncio.to_thread(self._job_change, source, before, after)
+        await self._check_resources(plan)
+        jobs, problems = await plan_commit_jobs(self._gate, plan, self._actor, dry_run=True)
+        self.errors += map(str, problems)
+        sources = plan.wanted_jobs
+        for index, job in jobs.jobs.items():
+            if job.result != "unchanged":
+                source = sources[index]
+                change = await asyncio.to_thread(self._job_change, source, job.before, job.after)
                 self.changes.append(change)
-                self.jobs[source.key] = PlannedJobChange(before, after)
-        if circle := find_dependency_cycle(waits, self._waits_of):
-            self.errors.append(cycle_message(circle))
+                self.jobs[source.key] = PlannedJobChange(job.before, job.after)
 
-    def _waits_of(self, name: str) -> Sequence[str]:
-        job = self._view.job(name)
-        return job.spec.depends_on if job else ()
-
-    async def _check_resources(
-        self, sources: Sequence[CommitDocument], jobs: Sequence[str]
-    ) -> None:
-        documents = [(KINDS[source.document["kind"]], source.document) for source in sources]
+    async def _check_resources(self, plan: Plan) -> None:
         try:
-            results = await self._gate.resources.apply(documents, jobs=jobs, **self._write_options)
-        except (InvalidDocument, Refused) as error:
-            self._note(error, sources)
+            results = await apply_resources(self._gate, plan, self._actor, dry_run=True)
+        except InvalidDocument as error:
+            self.errors += map(str, error.problems)
             return
-        for source, result, (kind, document) in zip(sources, results, documents, strict=True):
-            if result != "unchanged":
-                stored = self._view.resource(source.key)
-                fields = _fields(stored.body, kind.read(document).body) if stored else ()
-                self.changes.append(
-                    Change(
-                        source.key, CREATED if result == CREATED else UPDATED, source.path, fields
-                    )
-                )
-
-    async def _preview_job(self, thing: CommitDocument, before: Job | None) -> Job | None:
-        """Return a job as it would be after the sync, or None if it would be rejected."""
-        jobs, document = self._gate.jobs, thing.as_job()
-        try:
-            if before is not None:
-                return await jobs.update(before.id, document, **self._write_options)
-            return (await jobs.create([document], **self._write_options))[0]
-        except (InvalidDocument, Refused) as error:
-            self._note(error, [thing])
-            return None
-
-    def _note(self, error: InvalidDocument | Refused, sources: Sequence[CommitDocument]) -> None:
-        problems = [str(with_source_file(problem, sources)) for problem in error.problems]
-        self.errors += problems or [f"{sources[0].path}: {error}"]
+        for source, result in zip(plan.wanted_resources, results, strict=True):
+            if result == "unchanged":
+                continue
+            if stored := self._view.resource(source.key):
+                body = KINDS[stored.kind].read(source.document).body
+                change = Change(source.key, UPDATED, source.path, _fields(stored.body, body))
+            else:
+                change = Change(source.key, CREATED, source.path)
+            self.changes.append(change)
 
     def _job_change(self, source: CommitDocument, before: Job | None, after: Job) -> Change:
         if before is None:

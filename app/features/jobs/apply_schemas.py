@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Literal, NotRequired
+from typing import NotRequired
 
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 from app.features.jobs.schemas import EditEffect, Job, JobDocument
-
-ApplyResult = Literal["created", "updated", "unchanged"]
+from app.writes.job_plan import ApplyResult
 
 
 class ApplyRequest(ApiModel):

@@ -11,12 +11,6 @@ from typing import Any, Final
 from msgspec import structs
 
 from app.api.resources import planned_change
-from app.features.jobs.apply_api import (
-    plan_job_changes,
-    repeats_secret,
-    result_of,
-    write_job_changes,
-)
 from app.features.resources.separate_kinds import PLANNERS, Change
 from app.features.sql.saved_queries import title_of
 from app.features.templates.marketplace import (
@@ -28,18 +22,20 @@ from app.features.templates.marketplace import (
 )
 from app.formats.workflow_text import SOURCE, workflow_source_text
 from app.node.services import Services
+from app.writes.job_plan import JobWriter, PlannedJob, plan_jobs
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.credentials.references import is_local, parse_vault_reference
+from engine.model.document_keys import job_fields
 from engine.model.jobs.document import job_document
-from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, WORKFLOW, Document, Job, JobSpec
+from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, WORKFLOW, Document, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.references import JOB_REFERENCES
 from engine.model.templates.template import Template
-from engine.model.workflows.workflow_document import as_job, as_workflow
+from engine.model.workflows.workflow_document import as_workflow
 
 JOB_KINDS: Final = ("job", WORKFLOW)
 """Document kinds that are stored as jobs."""
@@ -94,7 +90,7 @@ class ApplyPlan:
         self._keys = {key_of(kind_of(document), name_of(document)) for document in documents}
         self._keys.update(key_of(*key.partition("/")[::2]) for key in planned)
         self._changes: dict[int, Change] = {}
-        self._jobs: dict[int, tuple[Job | None, Job]] = {}
+        self._jobs: dict[int, PlannedJob] = {}
         self._problems: list[Problem] = []
         self._violations: list[PolicyViolationError] = []
 
@@ -142,19 +138,16 @@ class ApplyPlan:
             if change.result != "unchanged":
                 await change.write(request_id=sub_request_id(self._request_id, f"document{index}"))
         if self._jobs:
-            live, after = zip(*self._jobs.values(), strict=True)
-            documents = [_as_job(self._documents[index]) for index in self._jobs]
-            written = await write_job_changes(
-                self._services, documents, live, after, self._actor, self._request_id
-            )
-            self.results |= zip(self._jobs, (job["result"] for job in written), strict=True)
+            writer = JobWriter(self._services.gate, self._actor, self._request_id)
+            outcomes = await writer.write([*self._jobs.values()])
+            self.results |= zip(self._jobs, (result for _, result in outcomes), strict=True)
 
     def repeats_secret(self, index: int) -> bool:
-        return index in self._jobs and repeats_secret(*self._jobs[index])
+        return index in self._jobs and self._jobs[index].repeats_secret
 
     def upgrade(self, index: int) -> Document | None:
         """Return the versions and release notes, if a job gets another version of its template."""
-        before, after = self._jobs.get(index, (None, None))
+        _, before, after = self._jobs.get(index, (None, None, None))
         if before is None or after is None:
             return None
         ref = after.spec.tags.get(TEMPLATE_TAG)
@@ -177,7 +170,7 @@ class ApplyPlan:
             return {"before": change.before, "after": change.after}
         if index not in self._jobs:
             return planned_change(self._services, self._documents[index])
-        before, after = self._jobs[index]
+        _, before, after = self._jobs[index]
         return {"before": job_document(before) if before else None, "after": job_document(after)}
 
     def _indexes(self, kinds: Collection[str]) -> list[int]:
@@ -224,21 +217,16 @@ class ApplyPlan:
     async def _plan_jobs(self, *, dry_run: bool) -> None:
         """Validate the jobs. One whose calendar is not stored yet is validated without it."""
         indexes = self._indexes(JOB_KINDS)
-        documents = [_as_job(self._documents[index]) for index in indexes]
+        documents = [job_fields(self._documents[index]) for index in indexes]
         calendars = [
             document.pop("calendar") if self._is_new_calendar(document.get("calendar")) else ""
             for document in documents
         ]
-        names = [f"documents[{index}]" for index in indexes]
-        live, after = await plan_job_changes(
-            self._services, documents, names, self._actor, dry_run=dry_run
-        )
-        for index, calendar, before, planned in zip(indexes, calendars, live, after, strict=True):
-            job = planned
-            if calendar:
-                spec = structs.replace(job.spec, calendar=calendar)
-                job = structs.replace(job, spec=spec, version=before.version + 1 if before else 1)
-            self._jobs[index], self.results[index] = (before, job), result_of(before, job)
+        plan = await plan_jobs(self._services.gate, documents, self._actor, dry_run=dry_run)
+        jobs = plan.accepted_jobs(lambda position: f"documents[{indexes[position]}]")
+        for index, calendar, job in zip(indexes, calendars, jobs, strict=True):
+            self._jobs[index] = _with_calendar(job, calendar) if calendar else job
+            self.results[index] = self._jobs[index].result
 
     def _is_new_calendar(self, name: object) -> bool:
         is_planned = isinstance(name, str) and f"calendar/{name}" in self._keys
@@ -253,7 +241,7 @@ class ApplyPlan:
 
     def _missing_keys(self, index: int) -> list[str]:
         # A job may use a secret that its author may not read, so this is not the caller's view.
-        view, (_, job) = self._services.context.view, self._jobs[index]
+        view, job = self._services.context.view, self._jobs[index].after
         return [
             key_of(kind, name)
             for kind, name in (_references(job.spec) if self.results[index] != "unchanged" else ())
@@ -271,10 +259,11 @@ def _references(spec: JobSpec) -> Iterator[tuple[str, str]]:
                 yield kind, name
 
 
-def _as_job(document: Document) -> Document:
-    if kind_of(document) == WORKFLOW:
-        return as_job(document)
-    return {name: value for name, value in document.items() if name != "kind"}
+def _with_calendar(job: PlannedJob, calendar: str) -> PlannedJob:
+    spec = structs.replace(job.after.spec, calendar=calendar)
+    version = job.before.version + 1 if job.before else 1
+    after = structs.replace(job.after, spec=spec, version=version)
+    return PlannedJob(job.document | {"calendar": calendar}, job.before, after)
 
 
 def _without_derived_values(services: Services, document: Document) -> Document:

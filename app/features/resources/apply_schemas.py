@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, NotRequired
+from typing import Any, NotRequired
 
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
+from app.writes.job_plan import ApplyResult
 from engine.core import limits
-
-ApplyResult = Literal["created", "updated", "unchanged"]
 
 
 class DocumentsToApply(ApiModel):

@@ -147,9 +147,19 @@ async def test_a_file_that_was_applied_in_part_is_applied_again(tmp_path):
         assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {"a"})
 
 
+async def test_a_commit_with_an_invalid_job_changes_no_job(tmp_path):
+    async with synced_repository(tmp_path) as (forge, keeper):
+        forge.commit({"a.yaml": job("a"), "b.yaml": job("b")})
+        await keeper.look()
+        forge.commit({"a.yaml": job("a", "@hourly"), "b.yaml": job("b", "x"), "c.yaml": job("c")})
+        assert "b.yaml: b.schedule" in (await keeper.now())["error"]
+        assert keeper.jobs() == {"a", "b"}
+        assert keeper.api_node.store.view.job("default/a").spec.schedule == "@daily"
+
+
 async def test_a_dependency_is_reversed_in_one_commit(tmp_path, monkeypatch):
-    monkeypatch.setattr("app.features.gitops.controller.MAX_CONCURRENT_UPDATES", 1)
-    monkeypatch.setattr("app.features.gitops.controller.CREATE_BATCH_SIZE", 1)
+    monkeypatch.setattr("app.writes.job_plan.CONCURRENT_UPDATES_MAX", 1)
+    monkeypatch.setattr("app.writes.job_plan.CREATE_BATCH_SIZE", 1)
     async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a", dependencies="[b]") + "---\n" + job("b")})
         assert (await keeper.look())["state"] == "synced"
@@ -227,3 +237,22 @@ async def test_switching_a_job_of_a_machine_only_warns_if_git_would_revert_it(tm
         assert is_enabled(keeper, "a")
         await keeper.now()
         assert (is_enabled(keeper, "a"), is_enabled(keeper, "b")) == (False, False)
+
+
+async def test_a_job_and_its_follower_are_created_edited_and_renamed_together(tmp_path):
+    def chain(upstream, schedule, note, more=""):
+        return (
+            f"kind: job\nname: b\nurl: http://127.0.0.1:9/\ndepends_on: [{upstream}]\n"
+            f"description: {note}\n---\n{job(upstream, schedule)}{more}"
+        )
+
+    async with synced_repository(tmp_path) as (forge, keeper):
+        forge.commit({"a.yaml": chain("a", "@daily", "first")})
+        assert (await keeper.look())["error"] == ""
+        forge.commit({"a.yaml": chain("a", "@hourly", "second")})
+        assert (await keeper.now())["error"] == ""
+        forge.commit({"a.yaml": chain("c", "@weekly", "third", "renamed_from: a\n")})
+        status = await keeper.now()
+        assert (status["error"], status["drifted"], keeper.jobs()) == ("", [], {"b", "c"})
+        follower = keeper.api_node.store.view.job("default/b").spec
+        assert (follower.schedule, follower.description) == ("@weekly", "third")

@@ -1,0 +1,50 @@
+"""Validates the changed documents of a commit, and names the file of each problem."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from app.features.gitops.errors import with_source_file
+from app.features.gitops.plan import CommitDocument, Plan
+from app.writes.gate import Gate
+from app.writes.job_plan import JobPlan, plan_jobs
+from app.writes.refused import Refused
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
+from engine.model.document_keys import job_fields
+from engine.model.kinds import KINDS
+
+
+async def apply_resources(gate: Gate, plan: Plan, actor: str, *, dry_run: bool) -> Sequence[str]:
+    """Write a commit's resources atomically, and return the result for each."""
+    sources = plan.wanted_resources
+    if not sources:
+        return []
+    try:
+        return await gate.resources.apply(
+            [(KINDS[source.document["kind"]], source.document) for source in sources],
+            actor=actor,
+            request_id=new_request_id(),
+            dry_run=dry_run,
+            jobs=[job.name for job in plan.wanted_jobs],
+        )
+    except (InvalidDocument, Refused) as error:
+        raise InvalidDocument(_located(error, sources)) from None
+
+
+async def plan_commit_jobs(
+    gate: Gate, plan: Plan, actor: str, *, dry_run: bool
+) -> tuple[JobPlan, list[Problem]]:
+    """Return the plan for `plan.wanted_jobs`, and the problems of those that are refused."""
+    sources = plan.wanted_jobs
+    documents = [job_fields(source.document) for source in sources]
+    jobs = await plan_jobs(gate, documents, actor, dry_run=dry_run, is_whole=False)
+    problems = []
+    for index, error in sorted(jobs.refusals.items()):
+        problems += _located(error, [sources[index]])
+    return jobs, problems
+
+
+def _located(error: InvalidDocument | Refused, sources: Sequence[CommitDocument]) -> list[Problem]:
+    problems = [with_source_file(problem, sources) for problem in error.problems]
+    return problems or [Problem(sources[0].path, str(error))]
