@@ -83,7 +83,7 @@ class NodeControl(Protocol):
         ...
 
     def history_range(self, after: int, upto: int) -> bytes:
-        """Return the history rows of log entries (after, upto], in a peer's schema version."""
+        """Return the history rows of log entries (after, upto]."""
         ...
 
     def peer_tokens(self) -> tuple[str, ...]:

@@ -116,7 +116,6 @@ class Jobs:
         proposer: proposes the commands.
         view: the state with the jobs.
         fires: computes the jobs' fire times.
-        level: the log format level, which determines what a command may contain.
         policies: the rules that jobs must satisfy.
         clock: provides the timestamps for dry runs.
         defaults: the values for fields that a job's document omits.

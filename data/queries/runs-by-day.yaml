@@ -1,4 +1,4 @@
-title: "Days"
+title: "Runs by day"
 description: "The runs of each day of a period, and their durations."
 sql: |
   WITH days AS (

@@ -3,7 +3,6 @@
 VERSION = "0.3.0.dev0"
 """Ends in `.dev0` between releases. A test checks that the copies in packaging files match it."""
 
-
 BUILT_US = 1_798_761_600_000_000
 """The first day of the release month. A clock that shows an earlier time is wrong."""
 

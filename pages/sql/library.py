@@ -31,9 +31,9 @@ FILLED_WITH: Final = "sql_filled_with"
 RUN_NOW: Final = "sql_run_now"
 """Session key that makes the editor run its query as soon as it is drawn."""
 SAMPLES: Final = (
-    "runs-per-day",
+    "runs-by-day",
     "slowest-jobs",
-    "reasons-for-failure",
+    "failures-by-cause",
     "success-rate-by-job",
     "lateness-by-hour",
     "failures-last-night",

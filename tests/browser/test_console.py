@@ -68,7 +68,7 @@ def test_user_creates_edits_rolls_back_and_queries_a_job(
     wait_for(queried, what="the history is queryable")
     page.goto(f"{console}/sql")
     idle(page)
-    page.get_by_role("link", name="Runs per day").click()
+    page.get_by_role("link", name="Runs by day").click()
     expect(page.get_by_text(re.compile("rows? in"))).to_be_visible()
     expect(page.get_by_text("The history as of")).to_be_visible()
     node.request("POST", f"/api/v1/jobs/{job['id']}/disable")

@@ -211,7 +211,7 @@ def test_the_marketplace_and_saved_queries_filter_while_typing(console: str, pag
 
     page.goto(f"{console}/sql?sql_tab=Saved+queries")
     page.get_by_role("searchbox").press_sequentially("slowest")
-    expect(page.get_by_role("link", name="Runs per day")).to_be_hidden()
+    expect(page.get_by_role("link", name="Runs by day")).to_be_hidden()
     page.get_by_role("link", name="Slowest jobs").click()
     expect(page.get_by_text("Result", exact=True)).to_be_visible()
     page.get_by_role("searchbox").fill("raft_pos")

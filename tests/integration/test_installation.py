@@ -138,12 +138,12 @@ def test_the_embedded_node_stores_data_in_the_users_data_directory(used: Install
 def test_templates_queries_and_the_demo_are_packaged(used: Installation) -> None:
     assert "clickhouse-backup" in used.chronosctl("template", "list")
     assert "created in namespace demo" in used.chronosctl("demo", "load")
-    assert "status" in used.chronosctl("query", "run", "runs-per-day")
+    assert "failed" in used.chronosctl("query", "run", "runs-by-day")
 
 
 def test_reports_export_as_pdf_and_as_html_with_charts(used: Installation) -> None:
     used.chronosctl("demo", "load", "--history", "--days", "1")  # a chart needs finished runs
-    used.chronosctl("query", "run", "runs-per-day")  # waits until the import is exported
+    used.chronosctl("query", "run", "runs-by-day")  # waits until the import is exported
     used.chronosctl("report", "generate", "weekly", "--format", "pdf", "--output", "weekly.pdf")
     assert (used.folder / "weekly.pdf").read_bytes().startswith(b"%PDF-")
     used.chronosctl("report", "generate", "capacity", "--output", "capacity.html")

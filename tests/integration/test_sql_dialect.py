@@ -14,7 +14,6 @@ from engine.core.errors import InvalidDocument
 from engine.guard.namespace_set import NamespaceSet
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import Exporter
-from engine.history.sandbox.added_columns import ADDED_COLUMNS
 from engine.history.sandbox.pool import SqlSandbox
 from engine.history.storage.views import COMPUTED, EXPORTED, VIEWS, published_schema
 from engine.history.store import History
@@ -81,54 +80,4 @@ def test_a_statement_gives_the_result_of_plain_duckdb(sandbox, plain, statement,
             sandbox.query(statement, 1, visibility=CALLERS[caller])
         return
     result = sandbox.query(statement, 10_000, "arrow", visibility=CALLERS[caller])
-    assert pa.ipc.open_stream(result.data).read_all() == expected
-
-
-@pytest.mark.parametrize("caller", CALLERS)
-@pytest.mark.parametrize(
-    ("statement", "meaning"),
-    [
-        ("SELECT {} AS cause FROM runs", "runs.cause"),
-        ("SELECT {} FROM runs LEFT JOIN incidents USING (namespace)", "incidents.cause"),
-        ("SELECT status AS cause FROM runs WHERE {} = 'failed'", "status"),
-    ],
-)
-def test_cause_is_that_of_the_run_unless_it_has_another_meaning(
-    sandbox, plain, statement, meaning, caller
-):
-    statement += " ORDER BY ALL"
-    expected = plain.sql(statement.format(meaning)).to_arrow_table()
-    result = sandbox.query(statement.format("cause"), 10_000, "arrow", visibility=CALLERS[caller])
-    assert expected.num_rows
-    assert pa.ipc.open_stream(result.data).read_all() == expected
-
-
-@pytest.mark.parametrize("caller", CALLERS)
-@pytest.mark.parametrize("table", ADDED_COLUMNS)
-def test_an_alias_wins_over_every_added_column(sandbox, table, caller):
-    for name in ADDED_COLUMNS[table]:
-        rows = f"(SELECT 1) LEFT JOIN {table} ON true"
-        statement = f"SELECT DISTINCT 7 AS {name} FROM {rows} WHERE {name} = 7"
-        result = sandbox.query(statement, 10, "arrow", visibility=CALLERS[caller])
-        assert pa.ipc.open_stream(result.data).read_all().to_pylist() == [{name: 7}]
-
-
-@pytest.mark.parametrize("caller", CALLERS)
-@pytest.mark.parametrize(
-    ("statement", "meaning"),
-    [
-        ("SELECT 7 AS warnings, cause_line FROM runs WHERE {} = 7", "7"),
-        ("SELECT 7 AS warnings FROM runs JOIN executions USING (id) WHERE {} = 7", "7"),
-        ("SELECT 7 AS warnings FROM runs, work, executions WHERE {} = 7", "7"),
-        ("SELECT count({}) AS warnings FROM runs", "runs.warnings"),
-        ("SELECT * FROM executions WHERE {} IS DISTINCT FROM 7", "executions.warnings"),
-    ],
-)
-def test_added_columns_remain_readable(sandbox, plain, statement, meaning, caller):
-    statement += " ORDER BY ALL"
-    expected = plain.sql(statement.format(meaning)).to_arrow_table()
-    result = sandbox.query(
-        statement.format("warnings"), 10_000, "arrow", visibility=CALLERS[caller]
-    )
-    assert expected.num_rows
     assert pa.ipc.open_stream(result.data).read_all() == expected

@@ -1,8 +1,8 @@
 """Sends a node's alarms straight to the channels when the leader's notifier does not.
 
-That happens when there is no leader, when the notifier or leadership itself is a failing task, when
-the leader cannot reach this node. The alert rules apply
-as usual, but the incidents exist only in this node's memory.
+That happens when there is no leader, when the notifier or leadership itself is a failing task, or
+when the leader cannot reach this node. The alert rules apply as usual, but the incidents exist only
+in this node's memory.
 """
 
 from __future__ import annotations

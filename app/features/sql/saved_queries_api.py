@@ -1,7 +1,7 @@
 """REST routes for saved SQL queries.
 
-They are resources, but these routes also serve the built-in queries,
-and accept a name without its namespace.
+They are resources, but these routes also serve the built-in queries, and accept a name without its
+namespace.
 """
 
 from __future__ import annotations

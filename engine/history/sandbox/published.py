@@ -21,13 +21,7 @@ import orjson
 import pyarrow as pa
 
 from engine.history.export.snapshots import table_paths
-from engine.history.sandbox.added_columns import (
-    NARROW_SCHEMA,
-    contested_names,
-    prefer_other_meanings,
-)
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
-from engine.history.sandbox.parameters import bind_parameters
 from engine.history.sandbox.protocol import QueryRequest, TableFile
 from engine.history.sandbox.query_files import ROOT, QueryFiles
 from engine.history.sandbox.table_files import create_run_file, profile
@@ -99,7 +93,6 @@ class PublishedTables:
         if self._parallel is None:
             self._parallel = self._connect(self._export_dir, threads=PARALLEL_THREADS)
         cursor = self._parallel.cursor()
-        cursor.execute(f"DROP SCHEMA IF EXISTS {NARROW_SCHEMA} CASCADE")
         cursor.execute("DROP SCHEMA IF EXISTS query CASCADE; CREATE SCHEMA query; USE query")
         return QueryDatabase(cursor, QueryFiles())
 
@@ -146,9 +139,6 @@ class PublishedTables:
                 cursor.execute(f"CREATE TABLE {name} AS {source}", [text])
             if query.reads_run_files:
                 create_run_file(cursor, database.files, request.series)
-            if contested := contested_names(query):
-                values = bind_parameters(query.parameters, request.parameters)
-                prefer_other_meanings(cursor, query, contested, values)
             try:
                 yield database
             except Exception as error:

@@ -43,7 +43,6 @@ _DISGUISED_WRITE: Final = re.compile(
 )
 """Statements that DuckDB can parse as one of the `QUERY_TYPES`, and that would have no effect."""
 _TABLE_IN_TREE: Final = re.compile(r'"table_name":"(\w+)"')
-_COLUMN_IN_TREE: Final = re.compile(r'"column_names":\["(\w+)"\]')
 _CALL_IN_TREE: Final = re.compile(r'"function_name":"(\w+)"')
 _CALL_IN_TEXT: Final = re.compile(r'\b(\w+)(?:"|[^!-~])*(?:\(|--|/\*)', re.ASCII)
 """A word before a parenthesis, or before what may be a comment. DuckDB skips Unicode spaces."""
@@ -57,8 +56,6 @@ class ValidatedQuery(NamedTuple):
         lists_tables: whether it may read the catalog, which must then have all tables.
         parameters: the names of its parameters, in lower case.
         has_plan: whether DuckDB can plan it without running any part of it.
-        unqualified_names: the names by which it may refer to a column without naming a table.
-        has_natural_join: whether it may join tables by all the columns that they share.
         reads_run_files: whether it may call `run_file`.
     """
 
@@ -67,8 +64,6 @@ class ValidatedQuery(NamedTuple):
     lists_tables: bool
     parameters: frozenset[str]
     has_plan: bool
-    unqualified_names: frozenset[str] = frozenset()
-    has_natural_join: bool = False
     reads_run_files: bool = False
 
 
@@ -113,16 +108,12 @@ def validate_sql(
         raise sql_error(f"the query reads from {min(refused)}(), which is not allowed", hint)
     words = set(re.findall(r"\w+", text))
     is_exact = has_tree and not calls & _TABLE_MACROS
-    is_natural = "natural" in words
-    names = _COLUMN_IN_TREE.findall(tree) if has_tree and not is_natural else words
     return ValidatedQuery(
         sql,
         frozenset(_TABLE_IN_TREE.findall(tree) if is_exact else words).intersection(published),
         any(map(_CATALOG.fullmatch, words)),
         frozenset(name.lower() for name in parameters),
         has_plan=kind == "SELECT",
-        unqualified_names=frozenset(names),
-        has_natural_join=is_natural,
         reads_run_files="run_file" in calls,
     )
 

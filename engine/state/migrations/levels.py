@@ -12,8 +12,6 @@ class ReplayRules:
     """Which of those differences apply at one level."""
 
     def __init__(self, level: int):
-        # Before the first release.
-
         # Release 0.1.0 of `chronos-cron`.
         self.cancelling_ends_attempts: Final = level >= 3
         self.dates_pause_changes: Final = level >= 3

@@ -159,11 +159,11 @@ def test_an_unknown_report_is_not_found(node: Node) -> None:
 
 
 def test_saved_queries_count_past_runs_on_the_days_on_which_they_ended(node: Node) -> None:
-    query = node.request("GET", "/api/v1/queries/runs-per-day")
-    result = node.request(
-        "POST", "/api/v1/sql", json={"sql": query["sql"], "parameters": {"days": 7}}
-    )
-    assert len({row[0] for row in result["rows"]}) in (7, 8)
+    query = node.request("GET", "/api/v1/queries/runs-by-day")
+    defaults = {parameter["name"]: parameter["default"] for parameter in query["parameters"]}
+    result = node.request("POST", "/api/v1/sql", json={"sql": query["sql"], "parameters": defaults})
+    days_with_runs = {day for day, runs, *_ in result["rows"] if runs}
+    assert len(days_with_runs) in (6, 7)
 
 
 def test_jobs_with_failures_are_counted_beyond_those_listed(node: Node) -> None:

@@ -19,15 +19,15 @@ def test_a_sample_query_runs_with_one_click(module_pages: Pages) -> None:
     assert set(SAMPLES) <= set(built_in_names())
     at = module_pages.open("sql.sql")
     assert "Write a query first" in texts(press(at, "Run"))
-    at.query_params.update(*panel_params(at, "Runs per day"))
+    at.query_params.update(*panel_params(at, "Runs by day"))
     wait_for(lambda: "Cancel" not in buttons(at.run()), what="the query has ended")
-    assert "No rows match" in texts(at)
-    assert at.query_params["query"] == "runs-per-day"
+    assert "7 rows" in texts(at)
+    assert at.query_params["query"] == "runs-by-day"
 
 
 def test_a_link_runs_a_saved_query_but_not_its_own_sql(module_pages: Pages) -> None:
-    assert REQUEST in module_pages.open("sql.sql", query="runs-per-day").session_state
-    for saved in ({}, {"query": "runs-per-day"}):
+    assert REQUEST in module_pages.open("sql.sql", query="runs-by-day").session_state
+    for saved in ({}, {"query": "runs-by-day"}):
         at = module_pages.open("sql.sql", sql="SELECT 1", **saved)
         assert at.session_state["sql_text"] == "SELECT 1"
         assert REQUEST not in at.session_state

@@ -53,7 +53,7 @@ RESOURCES: dict[str, dict[str, Any]] = {
     "query": {"sql": "SELECT 1"},
     "rate": {"call": 0.01},
     "region": {"connection": "default/$resource:connection"},
-    "report": {"queries": ["runs-per-day"]},
+    "report": {"queries": ["runs-by-day"]},
     "repository": {"url": "$url/jobs.git"},
     "retention": {},
     "role": {"permissions": ["job:read"]},
