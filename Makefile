@@ -1,8 +1,7 @@
 # Everything a person types. Each target sets up what it needs first.
-# The interpreter from which .venv is created: by default, one for which all libraries are built.
-HAS_ALL_LIBRARIES := -c 'import sys, ensurepip; sys.exit(not (3, 11) <= sys.version_info < (3, 15))'
-PYTHON ?= $(shell for python in python3 python3.14 python3.13 python3.12 python3.11; do \
-	$$python $(HAS_ALL_LIBRARIES) 2>/dev/null && echo $$python && exit; done; echo python3)
+# The interpreter from which .venv is created. Two libraries have no build for a newer one.
+PYTHON_VERSION := $(shell cat .python-version)
+PYTHON ?= $(shell python$(PYTHON_VERSION) -c '' 2>/dev/null && echo python$(PYTHON_VERSION) || echo python3)
 PY := .venv/bin/python
 STAMP := .venv/.stamp
 # What `run` and `cluster` install: the default extras, those in EXTRAS, and those added earlier.
@@ -37,8 +36,7 @@ run: $(RUN_STAMP)   ## the console with an embedded node: EXTRAS="kafka sql" add
 setup: $(STAMP)     ## a .venv from the lock file; a no-op when current
 
 define prepare_venv
-	@command -v $(PYTHON) >/dev/null || { echo "python3 (3.11 or newer) is needed: apt-get install python3 python3-venv"; exit 1; }
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or newer is needed"; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 14))' || { echo "Python $(PYTHON_VERSION) or newer is needed: uv python install $(PYTHON_VERSION)"; exit 1; }
 	@echo "Setting up .venv from uv.lock (about a minute the first time) ..."
 	@test -x $(PY) || $(PYTHON) -m venv .venv || { echo "the venv module is needed: apt-get install python3-venv"; exit 1; }
 	@$(PY) -m pip --version >/dev/null 2>&1 || $(PY) -m ensurepip
@@ -57,7 +55,7 @@ $(EXTRAS_STAMP): uv.lock pyproject.toml
 	@touch $@
 
 define require_test_python
-	@$(PY) $(HAS_ALL_LIBRARIES) || { echo "The tests need Python 3.11 to 3.14: install one, then run make clean $@"; exit 1; }
+	@$(PY) -V | grep -qF ' $(PYTHON_VERSION).' || { echo "The tests need Python $(PYTHON_VERSION): install it, then run make clean $@"; exit 1; }
 endef
 
 test: setup         ## every feature's main path and the cheapest other tests, which need nothing but Python

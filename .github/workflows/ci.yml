@@ -18,21 +18,16 @@ concurrency:
 
 jobs:
   quick:
-    name: Checks and quick suite (Python ${{ matrix.python }})
+    name: Checks and quick suite
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        # The oldest supported version, and the newest for which all libraries are built.
-        python: ["3.11", "3.14"]
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       - run: make setup PYTHON=python
       - run: make check
       - run: make test-quick
@@ -49,7 +44,7 @@ jobs:
         shard: ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '[1]' || '[1, 2, 3, 4, 5, 6]') }}
     # .ci/run installs Debian packages as root, and its tests create namespaces and containers.
     container:
-      image: buildpack-deps:bookworm
+      image: python:3.14-bookworm
       options: --init --privileged --shm-size 2g
     env:
       LANG: C.UTF-8

@@ -85,13 +85,13 @@ def repairs(case: FailingJob) -> list[Repair]:
 def _suggest_rollback(case: FailingJob) -> Iterator[Repair]:
     """Suggest a rollback if the failures began with a particular job version."""
     runs, candidates = case.runs, list[tuple[float, int, int]]()
-    versions = np.unique(runs.version[runs.version > 0])
+    versions = np.unique(runs.version[runs.version > 0]).tolist()
     for before, first in pairwise(versions):
         late = runs.version >= first
         failed, old = int(runs.failed[late].sum()), int(runs.failed[~late].sum())
         if failed * 2 > late.sum():
             chance = chance_of_more(failed, int(late.sum()), old, int((~late).sum()))
-            candidates.append((chance, int(first), int(before)))
+            candidates.append((chance, first, before))
     if not candidates or min(candidates)[0] > CHANCE_MAX:
         return
     _, first, before = min(candidates)

@@ -310,7 +310,7 @@ def _body_variants(hook: Hook) -> Iterator[SigningMistake]:
         yield from _form_variants(body.decode(errors="replace"))
     try:
         value = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     for style, options in _JSON_STYLES.items():
         text = json.dumps(value, **options)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 from analytics.charts.clock import chart_clock_for, moment
 from analytics.charts.colors import ACCENT, FORECAST_FILL, GREY, STATUS_COLOR
@@ -51,7 +52,10 @@ def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Fi
             }
         )
     row_px = 24 if len(ends) <= 30 else 14  # 50 rows fit on a screen with the time axis
-    frame = layout(120 + row_px * len(ends)) | {"barmode": "overlay", "bargap": 0.35}
+    frame: dict[str, Any] = layout(120 + row_px * len(ends)) | {
+        "barmode": "overlay",
+        "bargap": 0.35,
+    }
     frame["legend"] = LEGEND | {"y": 0, "yanchor": "top"}
     # Below many rows, the axis would be off the screen.
     frame["xaxis"] |= DATE_AXIS | {"side": "top", "title": {"text": clock.title}}

@@ -64,7 +64,7 @@ def layout(height: int) -> Figure:
 
 def category_figure(traces: list[Figure], *, height: int) -> Figure:
     """Build a figure with a categorical x-axis and one combined tooltip per category."""
-    frame = layout(height) | {"hovermode": "x unified", "bargap": 0.3}
+    frame: dict[str, Any] = layout(height) | {"hovermode": "x unified", "bargap": 0.3}
     frame["xaxis"] |= {"type": "category", "showgrid": False, "showspikes": False}
     frame["yaxis"] |= {"rangemode": "tozero", "nticks": 6}
     return {"data": traces, "layout": frame}

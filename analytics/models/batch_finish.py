@@ -269,7 +269,11 @@ def batch_finish(
         ends=tuple(
             sorted(
                 map(
-                    _summarize_job, with_history, ends, (spans[job.job_id] for job in with_history)
+                    _summarize_job,
+                    with_history,
+                    ends,
+                    (spans[job.job_id] for job in with_history),
+                    strict=False,
                 ),
                 key=lambda job_end: (job_end.begins, job_end.job_id),
             )

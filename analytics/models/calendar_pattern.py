@@ -128,7 +128,7 @@ def _groupings(week: Ints) -> list[tuple[Ints, Evidence]]:
     that the pattern survives a change of the schedule.
     """
     counts = np.bincount(week % 24, minlength=24)
-    usual = np.flatnonzero(counts >= min(DAILY.days_min, counts.max()))
+    usual = np.flatnonzero(counts >= min(DAILY.days_min, int(counts.max())))
     hours = np.arange(WEEK_HOURS)
     weekday = hours // 24
     hour = usual[np.abs((hours[:, None] - usual + 12) % 24 - 12).argmin(axis=1)]

@@ -108,14 +108,15 @@ def sparse_limits(runs: Runs, is_outage: Bools, difference_min: float) -> Floats
         usual = SPARSE_RATIO * rolling_quantile(peaks, WINDOW, SPARSE_RUNS_MIN, SPARSE_QUANTILE)
     least = np.maximum(ROUNDING_ERROR_MAX, np.where(earlier > 0, 0, difference_min))
     usual = np.maximum(usual[starts], SPARSE_RATIO * _monthly_values(runs))
-    return np.where(is_sparse, np.maximum(usual, least), np.nan)
+    return np.asarray(np.where(is_sparse, np.maximum(usual, least), np.nan))
 
 
 def _monthly_values(runs: Runs) -> Floats:
     """Return the value that a metric reached on each run's day of both previous months, or 0."""
     local_us = np.maximum.accumulate(local_times(runs.at_us, runs.timezone))
     months = local_us.astype("datetime64[us]").astype("datetime64[M]")
-    starts_us = (months - np.arange(-1, 3)[:, None]).astype("datetime64[us]").astype(np.int64)
+    months_back = np.arange(-1, 3).astype("timedelta64[M]")
+    starts_us = (months - months_back[:, None]).astype("datetime64[us]").astype(np.int64)
     is_last_day = starts_us[0] - local_us <= DAY_US
     same_days_us = starts_us[2:] + local_us - starts_us[1]
     last_days_us = starts_us[1:3] + local_us - starts_us[0]
@@ -189,7 +190,7 @@ def _share_at_this_time(runs: Runs, flags: Bools, starts: Ints) -> Floats:
         shares = np.where(
             counts, (flags[then] & has_run).sum(axis=0) / np.maximum(1, counts), shares
         )
-    return shares
+    return np.asarray(shares)
 
 
 def _streak_starts(flags: Bools) -> Ints:

@@ -83,7 +83,7 @@ def is_reported(metric: str) -> bool:
 def is_negligible(runs: Runs) -> bool:
     """Return whether a series is CPU time or memory that never reached an amount that matters."""
     scale = RESOURCES.get(runs.metric)
-    return scale is not None and runs.duration_ms.max(initial=0) < scale.difference_min
+    return scale is not None and float(runs.duration_ms.max(initial=0)) < scale.difference_min
 
 
 def scale_of(runs: Runs) -> Scale:

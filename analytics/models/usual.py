@@ -89,7 +89,8 @@ def find_usual(runs: Runs, values: Floats, scale: Scale) -> Usual:
 def is_year_end(local_us: Ints) -> Bools:
     """Return the times from 24 December to 2 January, which in most businesses are not usual."""
     days = local_us.astype("datetime64[us]").astype("datetime64[D]")
-    return np.asarray((days + 8).astype("datetime64[Y]") != (days - 2).astype("datetime64[Y]"))
+    later, earlier = days + np.timedelta64(8, "D"), days - np.timedelta64(2, "D")
+    return np.asarray(later.astype("datetime64[Y]") != earlier.astype("datetime64[Y]"))
 
 
 def _spread(distances: Floats, effect: Floats, runs_min: int) -> Floats:
@@ -170,7 +171,8 @@ def _calendar_positions(
             periods = np.arange(1, count + 1)[:, None]
             yield local_us - periods * period_us, min(TOLERANCE_US, period_us // 12), 2
     months = local_us.astype("datetime64[us]").astype("datetime64[M]")
-    starts_us = (months - np.arange(MONTHS + 1)[:, None]).astype("datetime64[us]").astype(np.int64)
+    months_back = np.arange(MONTHS + 1).astype("timedelta64[M]")
+    starts_us = (months - months_back[:, None]).astype("datetime64[us]").astype(np.int64)
     same_days_us = starts_us[1:] + (local_us - starts_us[0])
     # All months must agree, because two of them often have that day on a slow weekend.
     yield np.where(same_days_us < starts_us[:-1], same_days_us, -DAY_US), TOLERANCE_US, MONTHS

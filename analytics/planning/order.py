@@ -109,7 +109,7 @@ class Order:
         delays[: self._count] = self._all_options[self._offsets + plan]
         return delays
 
-    def _earliest(self, first: int | slice, then: int | slice, delay: Floats) -> Floats:
+    def _earliest(self, first: int | slice, then: int | slice, delay: Floats | np.int64) -> Floats:
         """Return the least delay of a job, given that of the job before it."""
         slack = self._slack(first, then)
         start, other_start, length, needed = self._short_night(first, then, slack)
@@ -141,7 +141,9 @@ class Order:
         median, usual, longest, assumed = self._lengths[:, first]
         needed = np.where(longest <= gap, assumed, usual) + self._tails[first]
         needed += self._drifts[self._zone[first], self._zone[then]]
-        return np.where(median <= gap, np.maximum(0, gap - needed) + self._saved[first], inf)
+        return np.asarray(
+            np.where(median <= gap, np.maximum(0, gap - needed) + self._saved[first], inf)
+        )
 
 
 def within_order(night: Night) -> tuple[Night, list[str]]:

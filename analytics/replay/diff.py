@@ -233,7 +233,7 @@ def _parse_json_body(body: str) -> Any:
         return body
     try:
         return json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return body
 
 

@@ -5,19 +5,19 @@ from __future__ import annotations
 from base64 import b64encode
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 
 import msgspec
 from msgspec.structs import replace
 
-Cell: TypeAlias = str | int | float | None
-Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "money", "exact", "bytes"]
+Cell = str | int | float | None
+Unit = Literal["text", "count", "share", "ms", "number", "money", "exact", "bytes"]
 """Unit of a report value: `share` is a fraction, `ms` milliseconds, `number` anything else.
 
 `money` is in US dollars. An `exact` value is a number that is shown as the query returned it.
 """
-Shape: TypeAlias = Literal["bars", "line", "area", "points", "grouped_bars", "heatmap"]
-Axis: TypeAlias = Literal["category", "number", "time"]
+Shape = Literal["bars", "line", "area", "points", "grouped_bars", "heatmap"]
+Axis = Literal["category", "number", "time"]
 GRID_COLUMNS: Final = 12
 SHADED_MAX: Final = 12
 """With more annotations of one kind than this, their periods are not shaded."""

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import Any, ClassVar, Final, TypeAlias
+from typing import Any, ClassVar, Final
 
 from analytics.reports.document import Report
 from analytics.reports.parameters import ReportParameters
 from engine.core.registry import Registry
 
-NamedQueryRunner: TypeAlias = Callable[[str], list[tuple[Any, ...]]]
+type NamedQueryRunner = Callable[[str], list[tuple[Any, ...]]]
 """Function that runs a built-in query over a report's runs, and returns its rows."""
 
 

@@ -100,7 +100,10 @@ def _effects(
             and abs(values[settled - 1] - size) > _tolerance(noise)
         ):
             settled -= 1
-        effects += [Effect(days[begin], size), *map(Effect, days[settled:end], values[settled:end])]
+        effects += [
+            Effect(days[begin], size),
+            *map(Effect, days[settled:end], values[settled:end], strict=False),
+        ]
     if shift is None or not evidence.may_change:
         return effects
     # Scaling assumed that the group changed by the same factor as the rest. If it changed less, as

@@ -124,7 +124,7 @@ def about_days_of_month(times: Times, is_selected: Bools) -> Iterator[Statement]
     """Yield ranges of days of the month that have selected runs in more than one month."""
     dates, months = times.astype("datetime64[D]"), times.astype("datetime64[M]")
     days = (dates - months).astype(int) + 1
-    days_left = ((months + 1).astype("datetime64[D]") - dates).astype(int)
+    days_left = ((months + np.timedelta64(1, "M")).astype("datetime64[D]") - dates).astype(int)
     statements = [
         Statement("is among the last", (count,), days_left <= count, fitted=1)
         for count in range(1, MONTH_END_MAX + 1)

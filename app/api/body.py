@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from email.message import Message
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import orjson
 from pydantic import BaseModel, ValidationError
@@ -25,9 +25,6 @@ from engine.core.limits.limit import MIB, Limit
 from engine.model.jobs.job import Document
 from engine.model.validation.checked import problems_of
 from engine.model.validation.reader import one_of
-
-M = TypeVar("M", bound=BaseModel)
-F = TypeVar("F", bound=Callable[..., Any])
 
 YAML_TYPES: Final = frozenset(
     {"application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml"}
@@ -46,7 +43,7 @@ _BODY_LIMITS: Final[dict[Callable[..., Any], Limit]] = {}
 """The limits that routes declare, by handler function."""
 
 
-def accepts(limit: Limit) -> Callable[[F], F]:
+def accepts[F: Callable[..., Any]](limit: Limit) -> Callable[[F], F]:
     """Declare the size of the bodies that a route accepts, if it is not the default."""
 
     def declare(handler: F) -> F:
@@ -250,7 +247,7 @@ async def warn_about_long_integers(request: Request, kind: str, field: str) -> N
         add_warning(kind, ("", ""), field, message)
 
 
-async def read_model(request: Request, model: type[M]) -> M:
+async def read_model[M: BaseModel](request: Request, model: type[M]) -> M:
     """Parse a request body into its model. It may be empty if the route has an `optional_body`.
 
     Raises:

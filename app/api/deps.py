@@ -282,7 +282,7 @@ def instant(text: str, field: str) -> Instant:
     try:
         # The "+" of an offset arrives as a space if the caller did not URL-encode it.
         return from_datetime(datetime.fromisoformat(text.strip().replace(" ", "+")))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise invalid(field, f"{text[:60]!r} is not a time", hint) from None
 
 

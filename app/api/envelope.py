@@ -11,18 +11,14 @@ from typing import (
     Annotated,
     Any,
     Final,
-    Generic,
     Literal,
     NotRequired,
-    TypeVar,
+    TypedDict,
 )
 
 from pydantic import BaseModel, ConfigDict, Field, with_config
-from typing_extensions import TypedDict
 
 from engine.core.field_docstrings import describe_fields, field_docstrings
-
-D = TypeVar("D")
 
 REQUEST_MODELS: Final[dict[str, type]] = {}
 """Request body models registered by `json_body`, which the OpenAPI generator must include."""
@@ -94,7 +90,7 @@ class Error(ResponseModel):
     """The section of the manual that helps, as `PAGE#ANCHOR`, if any."""
 
 
-class Envelope(ApiModel, Generic[D]):
+class Envelope[D](ApiModel):
     """The envelope around every successful API response."""
 
     success: Literal[True]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hmac
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import msgspec
 from fastapi import APIRouter, Depends, Header
@@ -15,8 +15,6 @@ from app.api.problems import Refusal, invalid
 from app.api.routing import TypedRoute
 from app.node.peers import PEER_HEADER
 from engine.core.errors import Problem
-
-T = TypeVar("T")
 
 
 def confirm_peer(request: Request, x_chronos_peer: Annotated[str, Header()] = "") -> None:
@@ -45,7 +43,7 @@ def internal_router() -> APIRouter:
     )
 
 
-async def read_message(request: Request, kind: type[T], field: str, hint: str) -> T:
+async def read_message[T](request: Request, kind: type[T], field: str, hint: str) -> T:
     """Decode the body that another node sent, or refuse it with the given field and hint."""
     try:
         return msgspec.convert(await read_object(request), kind)

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from app.writes.refused import Refused
-
-T = TypeVar("T")
 
 MAX_EDIT_ATTEMPTS: Final = 5
 _SERVER_SET_FIELDS: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
@@ -63,7 +61,7 @@ def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Ite
             yield name
 
 
-async def retry_on_version_conflict(
+async def retry_on_version_conflict[T](
     edit: Callable[[str], Awaitable[T]], key: str, if_version: int | None
 ) -> T:
     """Run a read-modify-write edit, retrying if another edit happened in between.

@@ -6,17 +6,16 @@ import base64
 import binascii
 from bisect import bisect_right
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 
 from app.api.problems import invalid
 
-T = TypeVar("T")
 Part = str | int | float
 
 
-def page_of(
+def page_of[T](
     items: Iterable[T],
     key: Callable[[T], tuple[Part, ...]],
     limit: int,
@@ -55,7 +54,7 @@ def decode_cursor(text: str, kinds: tuple[type, ...] | None) -> tuple[Any, ...]:
     """
     try:
         parts = orjson.loads(base64.urlsafe_b64decode(text.encode() + b"=" * (-len(text) % 4)))
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         parts = None
     if not isinstance(parts, list) or (
         kinds is not None and tuple(type(part) for part in parts) != kinds

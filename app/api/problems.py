@@ -10,7 +10,7 @@ import json
 import logging
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 import orjson
 from fastapi import FastAPI
@@ -29,9 +29,6 @@ from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeU
 from engine.core.extras import explain
 from engine.core.limits.limit import LimitExceeded
 from engine.guard.policy.rules import Violation
-
-D = TypeVar("D")
-D_co = TypeVar("D_co", covariant=True)
 
 STATUS: Final[Mapping[str, int]] = {
     "INVALID_JSON": 400,
@@ -63,7 +60,7 @@ _BODY_HINT: Final = "send a JSON object, such as {...}"
 _LOG = logging.getLogger(__name__)
 
 
-class Reply(Response, Generic[D_co]):
+class Reply[D_co](Response):
     """A response with the success envelope around data of the given model."""
 
 
@@ -93,18 +90,18 @@ def encode(value: Any) -> bytes:
     """Encode a value as JSON. Times end in Z, unsupported types become strings, NaN is null."""
     try:
         return orjson.dumps(value, default=str, option=_OPTIONS)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         # orjson rejects lone surrogates and integers beyond 64 bits, which SQL can produce.
         return json.dumps(value, default=str).encode()
 
 
-def answer(data: D, status: int = 200, headers: Mapping[str, str] | None = None) -> Reply[D]:
+def answer[D](data: D, status: int = 200, headers: Mapping[str, str] | None = None) -> Reply[D]:
     """Return a response with `data` in the success envelope."""
     body = encode({"success": True, "data": data, "error": None})
     return Reply(body, status, dict(headers or {}), media_type=_JSON)
 
 
-def fetched(request: Request, data: D, *, version: int | None = None) -> Reply[D]:
+def fetched[D](request: Request, data: D, *, version: int | None = None) -> Reply[D]:
     """Return a GET response with an ETag, or 304 if the client already has that version.
 
     Args:

@@ -207,7 +207,7 @@ def shapes_of(kind: Kind) -> Shapes:
     if not kind.is_global:
         identity_fields["namespace"] = (str, "default")
     hidden = dict.fromkeys(kind.secret_fields, (str, HIDDEN))
-    response_fields = (
+    response_fields: dict[str, Any] = (
         dict.fromkeys(identity_fields, (str, ...))
         | written
         | hidden

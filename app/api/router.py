@@ -10,7 +10,7 @@ import asyncio
 import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, cached_property, partial
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from fastapi import APIRouter
 from starlette.routing import BaseRoute
@@ -20,7 +20,6 @@ from app.api.problems import Refusal
 from app.feature import Feature, Routes
 
 API: Final = "/api/"
-T = TypeVar("T")
 
 
 class LazyRouter:
@@ -143,7 +142,7 @@ class FeatureRouter:
         )
 
 
-def _by_prefix(items: Iterable[tuple[T, set[str]]]) -> dict[str, list[T]]:
+def _by_prefix[T](items: Iterable[tuple[T, set[str]]]) -> dict[str, list[T]]:
     """Group items by their prefixes, in order. One with the prefix "" is in every group."""
     groups: dict[str, list[T]] = {"": []}
     for item, prefixes in items:

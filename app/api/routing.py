@@ -9,7 +9,7 @@ import difflib
 from collections.abc import Callable, Collection, Coroutine, Iterator
 from contextlib import AsyncExitStack
 from functools import partial
-from typing import Any, Final, NamedTuple, TypeVar, cast, get_args, get_origin, get_type_hints
+from typing import Any, Final, NamedTuple, cast, get_args, get_origin, get_type_hints
 
 from fastapi import APIRouter
 from fastapi.dependencies.models import Dependant
@@ -40,7 +40,6 @@ ignored: clients add them with a changing value to bypass caches.
 
 BY_NAMESPACE: Final = frozenset({"admin:audit"})
 """Admin permissions that can be granted per namespace instead of cluster-wide."""
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 class JobRef(Convertor[str]):
@@ -73,7 +72,7 @@ _GUARDS: Final[dict[Callable[..., Any], Guard]] = {}
 """The required permission of each route, keyed by its handler function."""
 
 
-def needs(
+def needs[F: Callable[..., Any]](
     permission: str, *, everywhere: bool = False, is_delegated: bool = False
 ) -> Callable[[F], F]:
     """Declare the permission that a route's callers need in at least one namespace.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
@@ -18,12 +18,11 @@ from app.node.services import Services
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 
-D = TypeVar("D")
-Statuses = Callable[[Request, Sequence[Resource]], Awaitable[list[D]]]
+type Statuses[D] = Callable[[Request, Sequence[Resource]], Awaitable[list[D]]]
 """Returns the status document of each resource. It may query the leader first."""
 
 
-def each(document: Callable[[Services, Resource], D]) -> Statuses[D]:
+def each[D](document: Callable[[Services, Resource], D]) -> Statuses[D]:
     """Build each resource's status in a thread, from what the caller may see on this node."""
     return lambda request, resources: run_in_threadpool(
         lambda: [document(services_of(request), resource) for resource in resources]
@@ -39,7 +38,7 @@ class StatusRouter(ApiRouter):
         prefix = f"/api/v1/{plural}"
         super().__init__(prefix=prefix, needs=needs, tags=[plural], dependencies=dependencies)
 
-    def add_status_list(
+    def add_status_list[D](
         self, model: type[D], statuses: Statuses[Any]
     ) -> Callable[[Request], Awaitable[D]]:
         """Add the API route that lists the statuses of a resource kind; return its data builder."""
@@ -54,7 +53,7 @@ class StatusRouter(ApiRouter):
         self._add("/-/status", handler, model, name=f"list_{self._kind.name}_states")
         return document
 
-    def add_status(self, model: type[D], statuses: Statuses[D]) -> None:
+    def add_status[D](self, model: type[D], statuses: Statuses[D]) -> None:
         """Add the API operation `KIND_status`, which shows the status of one resource."""
 
         async def handler(request: Request, ref: str) -> Reply[D]:

@@ -71,7 +71,7 @@ def _hash_or_verify(password: str, kept: str) -> str:
         return hasher.hash(text)
     try:
         hasher.verify(kept, text)
-    except (VerificationError, InvalidHashError):
+    except VerificationError, InvalidHashError:
         return ""
     return kept
 

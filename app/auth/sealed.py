@@ -32,6 +32,6 @@ class SealedTokens:
         """Decrypt a token's values, or return None if it is invalid or has expired."""
         try:
             ends_us, *content = orjson.loads(self._keyring.open_token(text, label))
-        except (KeyringError, ValueError):
+        except KeyringError, ValueError:
             return None
         return content if self._clock.now_us() < ends_us else None

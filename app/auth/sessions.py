@@ -80,7 +80,7 @@ class Sessions:
             return None
         try:
             user, began, ends, groups, proof = orjson.loads(self.keyring.open_token(sealed, _LABEL))
-        except (KeyringError, ValueError):
+        except KeyringError, ValueError:
             return None
         session = Session(user, began, ends, tuple(groups), proof)
         return session if self._clock.now_us() < ends else None

@@ -6,7 +6,7 @@ import inspect
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
-from typing import Annotated, Any, Final, TypeVar
+from typing import Annotated, Any, Final
 
 import typer
 
@@ -16,12 +16,11 @@ from engine.model.kinds import KINDS
 from engine.model.validation.checked import is_multiline_field
 
 Json = Mapping[str, Any]
-F = TypeVar("F", bound=Callable[..., None])
 
 _SHORT: Final = {"--namespace": "-n"}
 
 
-def with_fields_of(kind: str) -> Callable[[F], F]:
+def with_fields_of[F: Callable[..., None]](kind: str) -> Callable[[F], F]:
     """Decorate a command so that the fields of a kind replace its `**given` as options."""
 
     def declare(command: F) -> F:

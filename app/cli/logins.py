@@ -59,7 +59,7 @@ def _read() -> dict[str, Mapping[str, Any]]:
     """Load the saved sessions. A damaged file counts as empty, and the next login fixes it."""
     try:
         sessions = json.loads((user_config_dir() / NAME).read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     if not isinstance(sessions, dict):
         return {}

@@ -42,7 +42,7 @@ class _Converter:
 
     def coerce(self, value: Any, param: Any, ctx: Any) -> Any:
         if value is None:
-            return () if param.multiple or param.nargs == -1 else None
+            return None
         converted = _convert(value, self._descriptor.annotation, self._descriptor.parameter_info)
         if converted is None:
             return self._build_default(self._descriptor).coerce(value, param=param, ctx=ctx)

@@ -107,7 +107,7 @@ class Rehearsal:
         if isinstance(result, Rejected):
             raise ChronosError(result.message)
 
-    def advance(self, until_us: Instant) -> Generator[Execution, tuple[bool, str], None]:
+    def advance(self, until_us: Instant) -> Generator[Execution, tuple[bool, str]]:
         """Advance simulated time, yielding each attempt and receiving its (success, error)."""
         agenda, clock = self._agenda, self.clock
         while True:

@@ -6,7 +6,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager
-from typing import TYPE_CHECKING, Annotated, Final, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Annotated, Final, NoReturn
 
 import typer
 
@@ -19,7 +19,6 @@ from engine.core.errors import InvalidDocument, Problem
 if TYPE_CHECKING:
     from app.client.api import ApiClient
 
-T = TypeVar("T")
 DONE: Final = 0
 REFUSED: Final = 1
 WRONG_USAGE: Final = 2
@@ -141,7 +140,7 @@ def print_pending_warnings() -> None:
         print_warning(format_warning(warning))
 
 
-def for_each(names: Iterable[T], action: Callable[[T], str]) -> None:
+def for_each[T](names: Iterable[T], action: Callable[[T], str]) -> None:
     """Call `action` with each name, and print its result. A refusal affects only that name.
 
     Raises:

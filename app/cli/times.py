@@ -51,7 +51,7 @@ def local_time(text: str | None) -> str:
         return "-"
     try:
         return format_time(datetime.fromisoformat(text)) if _RFC_3339.fullmatch(text) else text
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return text
 
 

@@ -17,7 +17,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
@@ -34,7 +34,7 @@ NOTEBOOK_PACKAGES: Final = ("ipykernel", "papermill")
 LOCK_TIMEOUT_S: Final = 600
 SAVED_LOCKS: Final = ".chronos/pylock*.toml"
 _MINOR_VERSIONS: Final = (*range(11, 30), 10, 9, 8)
-"""The versions of Python 3 in the order of preference. A machine with Chronos has 3.11 or later."""
+"""The versions of Python 3 in the order of preference. The SDK needs 3.11 or later."""
 _SDK: Final = re.compile(r"\bchronos[-_.]client\b", re.IGNORECASE)
 _SDK_OVERRIDE: Final = "chronos-client; python_version < '0'"
 """Keeps uv from looking for the SDK in an index. It is not published, and machines supply it."""
@@ -67,7 +67,7 @@ class Declaration(NamedTuple):
     pins: tuple[str, ...] = ()
 
 
-Resolver: TypeAlias = Callable[[Path, Declaration], str]
+type Resolver = Callable[[Path, Declaration], str]
 """Returns the `pylock.toml` for what a folder declares, or raises `InvalidDocument`."""
 
 

@@ -24,7 +24,7 @@ def overwriting_line(notebook: bytes) -> str:
         tagged = ["parameters" in cell.get("metadata", {}).get("tags", ()) for cell in cells]
         later = cells[tagged.index(True) + 1 :] if any(tagged) else cells
         source = "\n".join("".join(cell["source"]) for cell in later)
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         return ""  # papermill reports what is wrong with the file
     found = _FIXED_DAY.search(source)
     return found[0].strip() if found else ""

@@ -122,7 +122,7 @@ class Sheet:
         try:
             first = next((text for text in self._texts() if text.strip()), "")
             row_of(first)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             pass
         else:
             return None

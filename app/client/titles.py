@@ -172,6 +172,6 @@ def named_zone(name: str, default: ZoneInfo) -> tzinfo:
         )
     try:
         return ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         hint = "use an IANA name, such as Europe/Paris, or ignore the column and specify the zone"
         raise Unreadable(f"{shown(name)} is not a known time zone", hint) from None

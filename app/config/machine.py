@@ -69,7 +69,7 @@ def machine_timezone(root: Path = Path("/")) -> str:
         return stated or "UTC"
     try:
         own = ZoneInfo.from_file(io.BytesIO(rules))
-    except (ValueError, struct.error):
+    except ValueError, struct.error:
         return stated
     days = [datetime(2025, 1, 1, tzinfo=UTC) + timedelta(hours=6 * n) for n in range(4 * 365 * 5)]
     names = sorted(

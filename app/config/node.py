@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from pydantic import PrivateAttr
 from pydantic_settings import BaseSettings, SettingsConfigDict
@@ -24,7 +24,6 @@ from app.config.sections import (
 )
 
 PREFIX: Final = "CHRONOS_"
-SectionT = TypeVar("SectionT", bound=Section)
 
 
 class Config(BaseSettings):
@@ -75,7 +74,7 @@ class Config(BaseSettings):
     def sections(self) -> dict[str, Section]:
         return {name: value for name, value in self if isinstance(value, Section)}
 
-    def section(self, model: type[SectionT]) -> SectionT:
+    def section[SectionT: Section](self, model: type[SectionT]) -> SectionT:
         """Return the settings section that a feature declares with this class."""
         for value in self.__dict__.values():
             if type(value) is model:

@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
-def in_background(request: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+def in_background[**P, T](request: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
     """Call a function in a thread of its own. It must not use Streamlit or the session's state.
 
     >>> in_background(int, "11", base=2).result()

@@ -187,7 +187,7 @@ def is_healthy_node(address: str) -> bool:
     url = url_of(address)
     try:
         body = httpx.get(f"{url}/health", timeout=2, **connection_options(url)).json()
-    except (httpx.HTTPError, ValueError):
+    except httpx.HTTPError, ValueError:
         return False
     data = body.get("data") if isinstance(body, dict) else None
     return isinstance(data, dict) and data.get("status") == "healthy" and "node_id" in data

@@ -43,7 +43,7 @@ def _namespaces(console: Console) -> list[str]:
     if now_s >= expires_s:
         try:
             names = sorted(group["name"] for group in console.client.list_groups()["namespaces"])
-        except (ApiError, Unreachable):  # the page reports the error, and a name can be typed
+        except ApiError, Unreachable:  # the page reports the error, and a name can be typed
             names = []
         st.session_state[NAMESPACE_LIST] = now_s + LIST_LIFETIME_S, names
     return list(names)

@@ -58,7 +58,7 @@ async def _proxy(socket: WebSocket) -> None:
             await socket.close(REJECTION_CODE_BASE + status)
         else:
             await socket.close()
-    except (OSError, WebSocketException):
+    except OSError, WebSocketException:
         await socket.close()
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from http import HTTPStatus
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import httpx
 import streamlit as st
@@ -14,8 +14,6 @@ from app.client.errors import ApiError, Unreachable
 from app.client.policy_warnings import collect_warnings
 from app.console.session import Console
 
-T = TypeVar("T")
-
 
 class Form(Protocol):
     """A form that shows validation errors beside its fields."""
@@ -23,7 +21,7 @@ class Form(Protocol):
     errors: list[tuple[str, str]]
 
 
-def save_form(
+def save_form[T](
     console: Console, form: Form, name: str, write: Callable[[str], T]
 ) -> tuple[T, list[dict[str, Any]]]:
     """Save a form, and return the saved document and any policy warnings.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from http import HTTPStatus
-from typing import Any, TypeVar
+from typing import Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import httpx
@@ -20,8 +20,6 @@ from app.console.widgets.format import clock, manual_link, plain
 from app.formats.text import ENCODING_OPTION
 from engine.core.ids import new_request_id
 from engine.guard.caller import ANONYMOUS
-
-T = TypeVar("T")
 
 CLOCKS = ("mine", "job", "UTC")
 """The choices of time zone for displayed times: the user's, the job's or UTC."""
@@ -189,7 +187,7 @@ class Console:
         if self.carry_out(name, action, success) is not None:
             st.rerun()
 
-    def carry_out(self, name: str, action: Callable[[str], T], success: str = "") -> T | None:
+    def carry_out[T](self, name: str, action: Callable[[str], T], success: str = "") -> T | None:
         """Perform a write with the idempotency key of the action `name`.
 
         The key is retained only while the outcome is unknown. Until then a repeated click is the
@@ -210,7 +208,7 @@ class Console:
             self.done(name)
         return result
 
-    def attempt(self, action: Callable[[], T], success: str = "") -> T | None:
+    def attempt[T](self, action: Callable[[], T], success: str = "") -> T | None:
         """Perform a write. If it fails, show the error with fields and hints, and return None."""
         with collect_warnings() as warnings:
             try:
@@ -282,7 +280,7 @@ def viewer_zone() -> str:
     name = getattr(st.context, "timezone", None) or "UTC"
     try:
         ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError):
+    except ZoneInfoNotFoundError, ValueError:
         return "UTC"
     return str(name)
 

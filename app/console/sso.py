@@ -36,7 +36,7 @@ async def begin(request: Request) -> Response:
     """Redirect the browser to the node, which redirects it to the identity provider."""
     try:
         provider = await anyio.to_thread.run_sync(_provider)
-    except (ApiError, Unreachable):
+    except ApiError, Unreachable:
         provider = None
     if not provider:
         return _redirect(_referring_page(request), "away")

@@ -116,7 +116,7 @@ def read_bill(
                 return read_bill(
                     cast("BinaryIO", unpacked), name.removesuffix(".gz"), where, encoding, spelling
                 )
-        except (EOFError, gzip.BadGzipFile, zlib.error):
+        except EOFError, gzip.BadGzipFile, zlib.error:
             problem = Problem("file", "is damaged or incomplete", "download it again")
             raise InvalidDocument([problem]) from None
     sheet = Sheet(file, form_of(name, file), encoding, _NAMES.union(_IN_ONE_CASE))

@@ -140,9 +140,9 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
             self._found += ambiguous_values(node, self._field)
         return document
 
-    def resolve(self, kind: type[Node], value: Any, implicit: Any) -> str:
+    def resolve(self, kind: Any, value: Any, implicit: Any) -> str:
         """Return a value's YAML tag, treating values that YAML 1.1 would misread as strings."""
-        tag: str = super().resolve(kind, value, implicit)  # type: ignore[no-untyped-call]
+        tag: str = super().resolve(kind, value, implicit)
         is_text = (
             tag == f"{_TAG}timestamp"
             or (tag in (f"{_TAG}int", f"{_TAG}float") and _MISREAD.fullmatch(value))
@@ -150,7 +150,7 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         )
         return f"{_TAG}str" if is_text else tag
 
-    def compose_node(self, parent: Node | None, index: Any) -> Node | None:
+    def compose_node(self, parent: Node | None, index: Any) -> Node:
         """Compose the next YAML node, limiting alias expansion before any value is built."""
         event = self.peek_event()
         is_alias, mark = isinstance(event, yaml.events.AliasEvent), event and event.start_mark
@@ -161,8 +161,6 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         if is_command and self._changed_commands is not None:
             self._changed_commands += _command_changes(event, self._lines)
         node = super().compose_node(parent, index)
-        if node is None:
-            return None
         if not is_alias:
             self._sizes[id(node)] = 1 + sum(map(self._size, _child_nodes(node)))
             return node
@@ -346,8 +344,9 @@ def with_quoted_text(text: str) -> str:
         for token in yaml.scan(text, Loader=yaml.SafeLoader)
         if isinstance(token, yaml.ScalarToken)
         and token.plain
+        and token.end_mark
         and _TEXT.fullmatch(token.value)
-        and Resolver().resolve(ScalarNode, token.value, (True, False)) != f"{_TAG}str"  # type: ignore[no-untyped-call]
+        and Resolver().resolve(ScalarNode, token.value, (True, False)) != f"{_TAG}str"
     ]
     return _with_replacements(text, replacements)
 

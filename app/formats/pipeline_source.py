@@ -70,7 +70,7 @@ def find_pipelines(text: str, file: str) -> list[PipelineSource]:
             module = ast.parse(text, file)
     except SyntaxError as error:
         refuse(file, error.lineno or 1, f"is not valid Python: {error.msg}")
-    except (ValueError, RecursionError, MemoryError):
+    except ValueError, RecursionError, MemoryError:
         refuse(file, 1, "is not valid Python, or is nested too deeply")
     return _Reader(module, file).read()
 

@@ -325,7 +325,7 @@ def _zoned(written: datetime, name: str, here: ZoneInfo) -> datetime:
     if "/" in name:
         try:
             return written.replace(tzinfo=ZoneInfo(name))
-        except (ZoneInfoNotFoundError, ValueError, OSError):
+        except ZoneInfoNotFoundError, ValueError, OSError:
             raise Unreadable(f"{name} is not a known time zone", "such as Europe/Paris") from None
     for fold in (0, 1):  # only the abbreviation identifies the repeated hour in autumn
         local = written.replace(tzinfo=here, fold=fold)
@@ -376,7 +376,7 @@ def length(value: Any, unit_us: int | Decimal, how: Spelling) -> timedelta:
         return timedelta(microseconds=parse_duration(re.sub(r"[\s,]+|and", "", text)))
     except Unreadable:
         raise
-    except (InvalidDocument, OverflowError, ValueError):
+    except InvalidDocument, OverflowError, ValueError:
         if re.fullmatch(r"\s*\d+:[0-5]\d\s*", str(value)):
             reason = f"{shown(value)} may be hours and minutes, or minutes and seconds"
             raise Unreadable(reason, "write hours, minutes and seconds, such as 00:05:30") from None

@@ -51,7 +51,7 @@ def known_encoding(name: str) -> str:
     try:
         info = codecs.lookup(name)
         "".encode(info.name)
-    except (LookupError, ValueError, UnicodeError):
+    except LookupError, ValueError, UnicodeError:
         hint = "use an encoding such as cp1252, latin-1, cp850 or shift_jis"
         raise InvalidDocument(
             [Problem("encoding", f"{name[:60]!r} is not known as a text encoding", hint)]

@@ -120,7 +120,7 @@ def _as_edit_error() -> Iterator[None]:
     """Report a missing path or a broken reference in the YAML text as `InvalidDocument`."""
     try:
         yield
-    except (LookupError, TypeError, ValueError, InvalidDocument, yaml.YAMLError):
+    except LookupError, TypeError, ValueError, InvalidDocument, yaml.YAMLError:
         raise InvalidDocument([_CANNOT_EDIT]) from None
 
 

@@ -53,5 +53,5 @@ def attempt_of(token: str, keyring: Keyring) -> AttemptRef | None:
     try:
         execution_id, _, number = keyring.open_token(token, _TOKEN).partition(" ")
         return AttemptRef(execution_id, int(number))
-    except (KeyringError, ValueError):
+    except KeyringError, ValueError:
         return None

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from engine.core.expiring import ExpiringValue
 
@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from engine.raft.store import RaftStore
     from engine.scheduler.loop import Scheduler
     from engine.state.view import View
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -96,7 +94,7 @@ class NodeContext:
     def is_leader(self) -> bool:
         return self.control.leader() == self.id
 
-    def get(self, factory: Callable[[NodeContext], T]) -> T:
+    def get[T](self, factory: Callable[[NodeContext], T]) -> T:
         """Return this node's one instance of a component, which `factory` creates on first use."""
         if factory not in self._components:  # an existing component never waits for a new one
             with self._lock:
@@ -105,7 +103,7 @@ class NodeContext:
         component: T = self._components[factory]
         return component
 
-    async def leader_state(self, path: str, read: Callable[[], T]) -> T:
+    async def leader_state[T](self, path: str, read: Callable[[], T]) -> T:
         """Return state that only the leader has in memory.
 
         Args:

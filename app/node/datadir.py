@@ -246,7 +246,7 @@ def running_node_address(data_dir: Path) -> str | None:
                 fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
             except OSError:
                 return lock.read()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         pass
     return None
 
@@ -401,7 +401,7 @@ def check_restore_finished(data_dir: Path) -> None:
 def unpack(archive: Path, folder: Path) -> None:
     """Write the files of a `.tar.gz` archive below a folder, as regular files.
 
-    `TarFile.extractall` is safe only with a filter, which Python before 3.11.4 (Debian 12) lacks.
+    Unlike `TarFile.extractall`, this writes a copy of the file for a link.
 
     Raises:
         ValueError: a name in the archive points outside the folder.

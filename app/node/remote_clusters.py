@@ -163,7 +163,7 @@ class ClusterClient:
                     )
         try:
             envelope = msgspec.json.decode(content, type=ResponseEnvelope)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except msgspec.DecodeError, UnicodeDecodeError:
             message = (
                 f"{node} returned HTTP {response.status_code} with a body that is not a Chronos "
                 "response"

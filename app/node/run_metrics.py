@@ -14,7 +14,7 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from itertools import accumulate
-from typing import Final, TypeAlias
+from typing import Final
 
 import structlog
 from prometheus_client.core import (
@@ -105,7 +105,7 @@ class _JobCounters:
         self.retries += other.retries
 
 
-_Rows: TypeAlias = Collection[tuple[tuple[str, str], _JobCounters]]
+type _Rows = Collection[tuple[tuple[str, str], _JobCounters]]
 """Pairs of label values and the run counters for them."""
 
 

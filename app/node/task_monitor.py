@@ -115,7 +115,7 @@ class TaskMonitor(Collector):
             data = await call_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
             fields = {"failing_tasks": data} if isinstance(data, list) else data
             report = msgspec.convert(fields, NodeReport)
-        except (httpx.HTTPError, Refused, ValueError, msgspec.ValidationError):
+        except httpx.HTTPError, Refused, ValueError, msgspec.ValidationError:
             self._misses[node] = self._misses.get(node, 0) + 1
             return self.reports.get(node) if self._misses[node] <= MISSES_MAX else None
         self._misses[node] = 0

@@ -13,7 +13,7 @@ import os
 import subprocess
 from collections.abc import AsyncIterator
 from pathlib import Path
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -24,14 +24,13 @@ from engine.core.program import program
 LINE_BYTES_MAX: Final = 1 << 30
 BATCH_BYTES_MAX: Final = 256 * 1024
 ONE_CORE: Final = {"OMP_NUM_THREADS": "1", "OPENBLAS_NUM_THREADS": "1", "MKL_NUM_THREADS": "1"}
-Answer = TypeVar("Answer")
 
 
 class WorkerFailed(ChronosError):
     """A subprocess exited before it finished responding. The message includes its error."""
 
 
-class WorkerProcess(Generic[Answer]):
+class WorkerProcess[Answer]:
     """A subprocess that serves requests for one task, for the duration of an `async with`.
 
     Args:

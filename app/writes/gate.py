@@ -7,7 +7,7 @@ the state machine is raised as `Refused`. The proposer checks permissions.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from app.node.keyring import Keyring
 from app.writes.executions import Executions, FindContexts, FindExecution, FindWork
@@ -24,7 +24,6 @@ from engine.history.queries.resource_versions import ResourceHistory
 from engine.model.jobs.document import Defaults
 from engine.raft.store import Store
 
-W = TypeVar("W")
 FindTaken = Callable[[Collection[int]], dict[int, ExecutionId]]
 FindImported = Callable[[str, Sequence[str], int, float], tuple[int, dict[str, Instant]]]
 
@@ -112,7 +111,7 @@ class Gate:
         )
         self._writers: dict[Callable[[Gate], Any], Any] = {}
 
-    def writer(self, kind: Callable[[Gate], W]) -> W:
+    def writer[W](self, kind: Callable[[Gate], W]) -> W:
         """Return the one instance of a feature's writer class, which is created on first use."""
         writer: W = self._writers.get(kind) or self._writers.setdefault(kind, kind(self))
         return writer

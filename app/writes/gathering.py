@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 BATCH_DELAY_S: Final = 0.01
 BATCH_MAX: Final = 1_000
 ENTRY_EVENTS: Final = 1_000
 ENTRY_BYTES: Final = 4 << 20
 """Maximum number of events, and their total size, in one Raft log entry."""
-RequestT = TypeVar("RequestT")
-ResultT = TypeVar("ResultT")
 
 
-class RequestBatcher(Generic[RequestT, ResultT]):
+class RequestBatcher[RequestT, ResultT]:
     """Collects concurrent requests for a short time and proposes them as one batch.
 
     Args:

@@ -65,5 +65,5 @@ def _completed(view: View, job: Job, context: RunContext) -> RunContext:
     try:
         with Work(job.namespace):
             return completed_context(view, job, "", context)
-    except (ExpressionError, InvalidDocument):
+    except ExpressionError, InvalidDocument:
         return context

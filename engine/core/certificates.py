@@ -81,7 +81,7 @@ def certificate_expiry(files: TlsFiles) -> Expiry | None:
 
     try:
         chain = x509.load_pem_x509_certificates(files.cert.read_bytes())
-    except (ValueError, x509.InvalidVersion):
+    except ValueError, x509.InvalidVersion:
         return None
     first = min(chain, key=lambda certificate: certificate.not_valid_after_utc)
     expires_us = int(first.not_valid_after_utc.timestamp()) * SECOND_US

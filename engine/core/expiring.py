@@ -7,18 +7,17 @@ them.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from engine.core.clock import SECOND_US, SystemClock
 
-T = TypeVar("T")
 _SYSTEM_CLOCK: Final = SystemClock()
 
 FAULT_TTL_US: Final = 4 * SECOND_US
 """How long an injected fault lasts unless renewed. With delivery time it is under 5 s."""
 
 
-class ExpiringValue(Generic[T]):
+class ExpiringValue[T]:
     """A value that expires unless it is renewed. Set it in one thread and read it in any.
 
     Args:

@@ -11,9 +11,7 @@ import inspect
 import sys
 from functools import cache
 from itertools import pairwise
-from typing import Any
-
-from typing_extensions import is_typeddict
+from typing import Any, is_typeddict
 
 
 def describe_fields(schema: dict[str, Any], model: Any) -> None:
@@ -41,7 +39,7 @@ def field_docstrings(model: Any) -> dict[str, str]:
 def _docstrings_by_class(module: str) -> dict[str, dict[str, str]]:
     try:
         tree = ast.parse(inspect.getsource(sys.modules[module]))
-    except (KeyError, OSError, TypeError):  # an extension may be installed without its source
+    except KeyError, OSError, TypeError:  # an extension may be installed without its source
         return {}
     return {
         node.name: {

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
-from typing import TypeVar
-
-Vertex = TypeVar("Vertex")
 
 
-def reachable(
+def reachable[Vertex](
     starts: Iterable[Vertex],
     neighbors: Callable[[Vertex], Iterable[Vertex]],
     key: Callable[[Vertex], Hashable] = lambda vertex: vertex,
@@ -32,7 +29,7 @@ def reachable(
     return list(found.values())
 
 
-def components(
+def components[Vertex](
     vertices: Iterable[Vertex], edges: Iterable[tuple[Vertex, Vertex]]
 ) -> list[list[Vertex]]:
     """Group the vertices that edges connect, in the order of each group's first vertex.

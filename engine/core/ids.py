@@ -6,15 +6,14 @@ import os
 import re
 from base64 import urlsafe_b64encode
 from hashlib import blake2b
-from typing import TypeAlias
 from uuid import UUID
 
-Instant: TypeAlias = int
+Instant = int
 """Microseconds since 1970-01-01T00:00:00Z."""
 
-JobId: TypeAlias = str
-ExecutionId: TypeAlias = str
-RequestId: TypeAlias = str
+JobId = str
+ExecutionId = str
+RequestId = str
 
 _ID_BYTES = 10
 _EMPTY_DIGEST = blake2b(digest_size=_ID_BYTES)

@@ -13,7 +13,7 @@ __all__ = ["httpx", "jwt"]
 
 
 class _LazyModule:
-    """A module proxy. Unlike `importlib.util.LazyLoader`, it is thread-safe on Python 3.11."""
+    """A proxy that imports its module when an attribute is read."""
 
     def __init__(self, name: str):
         self._name = name

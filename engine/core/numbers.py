@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
-Separator: TypeAlias = Literal["", ".", ","]
+Separator = Literal["", ".", ","]
 """A decimal separator, or "" if it is unknown."""
 
 PLAIN: Final = re.compile(r"[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?", re.ASCII)

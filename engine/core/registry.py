@@ -13,13 +13,11 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from importlib import import_module
 from importlib.util import find_spec
 from pkgutil import iter_modules
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from engine.core.errors import ChronosError
 from engine.core.extensions import UnusableExtension, extension_problem, load, reject_extension
 from engine.core.extras import install_advice
-
-T = TypeVar("T")
 
 
 def import_all(package: str, path: Iterable[str]) -> None:
@@ -35,7 +33,7 @@ class UnknownName(ChronosError):
     """Nothing is registered under a name. The message suggests valid or similar names."""
 
 
-class Registry(Generic[T]):
+class Registry[T]:
     """Components of one kind by name, loaded lazily on the first lookup.
 
     Args:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 import httpx
 
 from engine.core.clock import Clock
 from engine.core.limits import RESPONSE
-from engine.dispatch.carrier import Carrier, Client, K, PooledDispatcher
+from engine.dispatch.carrier import Carrier, Client, PooledClient, PooledDispatcher
 from engine.dispatch.dispatcher import MaySend, WorkerLimits
 from engine.dispatch.egress import Route
 from engine.dispatch.http.curl_network import CurlNetwork
@@ -27,8 +27,6 @@ NOT_CONNECTED: Final = (httpx.ConnectError, httpx.ConnectTimeout)
 """Errors that guarantee that the request was never sent."""
 IDLE_MAX: Final = 10
 """Maximum idle connections. It is low because httpx checks each one before every call."""
-
-Wanted = TypeVar("Wanted", bound=Server, contravariant=True)
 
 
 class Api:
@@ -69,7 +67,7 @@ class Api:
         await self._client.aclose()
 
 
-class ApiDispatcher(PooledDispatcher[K]):
+class ApiDispatcher[K: PooledClient](PooledDispatcher[K]):
     """A dispatcher for protocols that call an HTTP API.
 
     Args:
@@ -124,5 +122,5 @@ class ApiDispatcher(PooledDispatcher[K]):
         self.network.close()
 
 
-class ApiCarrier(ApiDispatcher[Client[Wanted]], Carrier[Wanted]):
+class ApiCarrier[Wanted: Server](ApiDispatcher[Client[Wanted]], Carrier[Wanted]):
     """An `ApiDispatcher` for protocols in which each attempt is one request and reply."""

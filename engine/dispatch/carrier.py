@@ -12,7 +12,7 @@ import contextlib
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from typing import Any, ClassVar, Final, Generic, Protocol, TypeVar
+from typing import Any, ClassVar, Final, Protocol
 
 import structlog
 from msgspec import structs
@@ -49,9 +49,7 @@ CLOSE_TIMEOUT_S: Final = 2.0
 """How long clients have to close cleanly when the node stops."""
 IDLE_SWEEP_INTERVAL_S: Final = 5.0
 
-Wanted = TypeVar("Wanted", bound=Server, contravariant=True)
 """The type of a protocol's target options."""
-T = TypeVar("T")
 
 
 class PooledClient(Protocol):
@@ -65,10 +63,7 @@ class PooledClient(Protocol):
         """Close the client and release its resources."""
 
 
-K = TypeVar("K", bound=PooledClient)
-
-
-class Client(PooledClient, Protocol[Wanted]):
+class Client[Wanted: Server](PooledClient, Protocol):
     """A client for one server, through which a pooling dispatcher (`Carrier`) sends attempts."""
 
     async def send(self, options: Wanted, headers: dict[str, str], request: Request) -> Reply:
@@ -86,7 +81,7 @@ class Client(PooledClient, Protocol[Wanted]):
         """
 
 
-class PoolEntry(Generic[K]):
+class PoolEntry[K: PooledClient]:
     """A pooled client or its pending connection, with its user count and idle time."""
 
     __slots__ = ("connect_task", "created_us", "idle_since_us", "key", "users")
@@ -99,7 +94,7 @@ class PoolEntry(Generic[K]):
         self.idle_since_us = 0
 
 
-class PooledDispatcher(AsyncDispatcher, Generic[K]):
+class PooledDispatcher[K: PooledClient](AsyncDispatcher):
     """A `Dispatcher` that pools one client per server. Subclasses define how to send."""
 
     SHARES: ClassVar[bool] = True
@@ -186,7 +181,7 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
             client = await asyncio.shield(entry.connect_task)
             self.check_lease()
             yield client
-        except (asyncio.CancelledError, TimeoutError):  # an enclosing timeout cancels the task
+        except asyncio.CancelledError, TimeoutError:  # an enclosing timeout cancels the task
             if self.EXPIRES and entry.connect_task.done():
                 self._retire(entry)
             raise
@@ -292,7 +287,7 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
                 log.debug("failed to close a client", error=str(error))
 
 
-class Carrier(PooledDispatcher[Client[Wanted]], Generic[Wanted]):
+class Carrier[Wanted: Server](PooledDispatcher[Client[Wanted]]):
     """A pooled dispatcher for protocols in which each attempt is one request and reply."""
 
     async def carry(self, request: Request) -> AttemptResult:
@@ -367,7 +362,7 @@ async def closing_on_error(close: Callable[[], Awaitable[object]]) -> AsyncItera
         raise
 
 
-async def connect_to_first_host(
+async def connect_to_first_host[T](
     hosts: Sequence[tuple[str, int]], reach: Callable[[str, int], Awaitable[T]], within_us: int
 ) -> T:
     """Try the hosts in order and return the first successful result.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Callable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from engine.core.clock import SECOND_US, Clock
 from engine.dispatch.reactor import Reactor
@@ -13,10 +13,8 @@ SLOT_US: Final = 20_000
 HORIZON_US: Final = 60 * SECOND_US
 """Later deadlines are rechecked after this long, which limits the number of buckets."""
 
-T = TypeVar("T")
 
-
-class Deadlines(Generic[T]):
+class Deadlines[T]:
     """Calls `due` for each item within about 20 ms of its deadline, in the reactor's thread.
 
     Args:

@@ -12,7 +12,6 @@ from engine.dispatch.carrier import (
     Carrier,
     Client,
     PoolEntry,
-    Wanted,
     begin_sending,
     failure_result,
 )
@@ -27,12 +26,13 @@ from engine.dispatch.replies import (
 from engine.dispatch.result_buffer import AttemptKey
 from engine.dispatch.secrets.redactor import log_protocol_failure, secrets_of
 from engine.model.runs.execution import AttemptResult
+from engine.model.targets.server import Server
 
 Confirm = Callable[[Reply | Exception], None]
 """Callback that receives the reply to a message, or the error that `Client.send` would raise."""
 
 
-class PublishingClient(Client[Wanted], Protocol[Wanted]):
+class PublishingClient[Wanted: Server](Client[Wanted], Protocol):
     """A client that can also send a message without a coroutine, for a `Publisher`."""
 
     def can_publish(self, options: Wanted) -> bool:
@@ -72,7 +72,7 @@ class _Publication:
         return failure_result(self.attempt, self.outcome)
 
 
-class Publisher(Carrier[Wanted]):
+class Publisher[Wanted: Server](Carrier[Wanted]):
     """A `Carrier` for protocols whose `connect` returns a `PublishingClient`.
 
     A task and a timer for each message cost several times as much as publishing it. So an attempt

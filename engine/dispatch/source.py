@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Final, NamedTuple, Protocol, TypeVar
+from typing import Final, NamedTuple, Protocol
 
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
@@ -34,7 +34,6 @@ LOOKBACK_MAX_US: Final = 7 * 86_400_000_000
 """How far back in time a source starts, at most, when it is read for the first time."""
 TYPE: Final = f"{CLUSTER_EVENT_PREFIX}message.received"
 """Event type given to a message that is not a CloudEvent."""
-T = TypeVar("T")
 
 
 class SourceMessage(NamedTuple):
@@ -71,7 +70,7 @@ class BatchSizer:
         self.count = max(1, min(READ_BATCH_MAX, 2 * self.count, fitting))
 
 
-async def receive_batch(queue: asyncio.Queue[T]) -> list[T]:
+async def receive_batch[T](queue: asyncio.Queue[T]) -> list[T]:
     """Wait up to `WAIT_S` for a pushed message, and return it with any that closely follow."""
     try:
         async with asyncio.timeout(WAIT_S):

@@ -8,13 +8,13 @@ from contextlib import asynccontextmanager
 from weakref import WeakSet
 
 from engine.core.clock import Clock
-from engine.dispatch.carrier import K, PooledDispatcher
+from engine.dispatch.carrier import PooledClient, PooledDispatcher
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.result_buffer import AttemptKey
 
 
-class StoppableDispatcher(PooledDispatcher[K]):
+class StoppableDispatcher[K: PooledClient](PooledDispatcher[K]):
     """Stops an attempt by moving its deadline to now, so that it is interrupted only once."""
 
     def __init__(self, reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend):

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
-from typing import Final, Protocol, TypeVar
+from typing import Final, Protocol
 
 from msgspec import field, structs
 
@@ -100,9 +100,6 @@ class _LastHeartbeat:
     def __init__(self, beat: Beat, at_us: int):
         self.beat = beat
         self.at_us = at_us
-
-
-T = TypeVar("T")
 
 
 class Peer:
@@ -484,7 +481,9 @@ class Peer:
             self.accept(ballot, value) if is_own else self._transport.accept(name, ballot, value)
         )
 
-    async def _gather(self, names: set[str], call: Callable[[str], Awaitable[T]]) -> dict[str, T]:
+    async def _gather[T](
+        self, names: set[str], call: Callable[[str], Awaitable[T]]
+    ) -> dict[str, T]:
         """Call several regions and return the responses, without waiting for unreachable ones."""
         calls = {name: asyncio.ensure_future(call(name)) for name in sorted(names)}
         end = self._clock_us() + PROPOSAL_TIMEOUT_US
@@ -505,7 +504,7 @@ class Peer:
                 future.cancel()
 
 
-def _failed(future: asyncio.Future[T]) -> bool:
+def _failed[T](future: asyncio.Future[T]) -> bool:
     """Return whether a call to a region failed with an error that may be temporary."""
     return isinstance(future.exception(), ChronosError)
 

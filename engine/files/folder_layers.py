@@ -10,7 +10,7 @@ import asyncio
 import hashlib
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from enum import StrEnum
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec import structs
@@ -75,7 +75,7 @@ class Entry(Value, frozen=True, kw_only=True):
         return structs.replace(self, version=version, replaces=replaces)
 
 
-Layer: TypeAlias = dict[str, Entry]
+type Layer = dict[str, Entry]
 
 
 class Merged(NamedTuple):

@@ -12,7 +12,7 @@ from contextlib import suppress
 from enum import StrEnum
 from functools import partial, reduce
 from pathlib import Path
-from typing import IO, Final, NamedTuple, TypeAlias
+from typing import IO, Final, NamedTuple
 
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData
@@ -27,7 +27,7 @@ PAGE_ENTRIES: Final = 50_000
 """The most entries that maintenance holds in memory."""
 _INCOMING: Final = "incoming"
 
-SaveContent: TypeAlias = Callable[[Iterable[bytes]], str]
+type SaveContent = Callable[[Iterable[bytes]], str]
 """Stores content and returns its hash, or raises `OSError`."""
 
 

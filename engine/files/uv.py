@@ -16,7 +16,7 @@ def find_uv() -> Path | None:
         from uv import find_uv_bin
 
         return Path(find_uv_bin())
-    except (ImportError, FileNotFoundError):
+    except ImportError, FileNotFoundError:
         found = shutil.which("uv")
         return Path(found) if found else None
 

@@ -105,7 +105,7 @@ def _in_json(text: str, column: str, replacer: Replacer) -> str:
             new = _in_value(value, "output", replacer)
         else:
             new = _in_value(value, column, replacer)
-    except (msgspec.DecodeError, RecursionError):  # external data that is nested too deeply
+    except msgspec.DecodeError, RecursionError:  # external data that is nested too deeply
         return text
     return text if new == value else msgspec.json.encode(new).decode()
 

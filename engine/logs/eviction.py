@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from engine.logs.space import NOTHING, Space
 from engine.logs.store import LogFile, LogId, LogStore
 
-FindProtected: TypeAlias = Callable[[Sequence[LogFile]], Collection[LogId]]
+type FindProtected = Callable[[Sequence[LogFile]], Collection[LogId]]
 """Returns those of some logs that must stay."""
 
 

@@ -9,17 +9,12 @@ text. A finished log ends with `END`.
 from __future__ import annotations
 
 import struct
-import sys
 from collections.abc import Iterator, Sequence
+from compression import zstd
 from enum import IntEnum
 from typing import BinaryIO, Final, NamedTuple
 
 from engine.core.ids import Instant
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 FRAME_BYTES_MAX: Final = 4 << 20
 END: Final = struct.pack("<II8s", 0x184D2A51, 8, b"finished")

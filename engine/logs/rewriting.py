@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 from engine.core.files import open_atomically
 from engine.logs.frames import END, FRAME_BYTES_MAX, Mark, Stream, encode_frame, encode_text
@@ -19,7 +19,7 @@ from engine.model.runs.redaction import Replacer
 PART_CHARS: Final = 1 << 20
 HELD_BACK_CHARS: Final = 1 << 16
 """The end of a part is searched again with the next, because a match may continue there."""
-Span: TypeAlias = tuple[int, int]
+type Span = tuple[int, int]
 
 
 def finish_abandoned(store: LogStore, log: LogId, notice: str) -> None:

@@ -16,7 +16,7 @@ from contextlib import contextmanager, suppress
 from functools import cached_property, reduce
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, BinaryIO, Final, NamedTuple
 
 import msgspec
 
@@ -87,7 +87,7 @@ class LogFile(NamedTuple):
         return self.modified_us, str(self.id)
 
 
-Position: TypeAlias = tuple[Instant, str]
+type Position = tuple[Instant, str]
 """A place in the order of logs by age."""
 
 

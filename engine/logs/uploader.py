@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from itertools import islice
-from typing import Final, TypeAlias
+from typing import Final
 
 import structlog
 
@@ -20,7 +20,7 @@ BATCH_BYTES: Final = 2 << 20
 PIECE_BYTES: Final = 1 << 20
 RETRY_S, RETRY_S_MAX = 0.2, 10.0
 
-SendPieces: TypeAlias = Callable[[list[Piece]], Awaitable[list[int]]]
+type SendPieces = Callable[[list[Piece]], Awaitable[list[int]]]
 """Returns what `LogStore.receive` returned for each piece, or raises `ChronosError`."""
 
 

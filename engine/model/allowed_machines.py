@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Annotated, Any, Final, Literal, NamedTuple, Self, TypeAlias
+from typing import Annotated, Any, Final, Literal, NamedTuple, Self
 
 from pydantic import Field, model_validator
 
@@ -13,9 +13,9 @@ from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.validation.checked import Checked
 
 FIELD: Final = "allowed_machines"
-MachineType: TypeAlias = Literal["own_workers", "shared_workers", "nodes"]
-FindResource: TypeAlias = Callable[[str], Resource | None]
-_User: TypeAlias = Annotated[str, Field(pattern=r"^[A-Za-z_][A-Za-z0-9_.-]{0,63}\$?$")]
+MachineType = Literal["own_workers", "shared_workers", "nodes"]
+type FindResource = Callable[[str], Resource | None]
+_User = Annotated[str, Field(pattern=r"^[A-Za-z_][A-Za-z0-9_.-]{0,63}\$?$")]
 _TYPE_NAMES: Final = {
     "own_workers": "its own workers",
     "shared_workers": "shared workers",

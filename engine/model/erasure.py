@@ -10,7 +10,7 @@ import dataclasses
 import re
 from collections.abc import Sequence
 from enum import Enum
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 
@@ -72,7 +72,6 @@ NOT_ERASED: Final = (
     "messages that were already sent, and other regions or clusters: erase the person there too",
 )
 """The locations from which an erasure does not remove a person's name."""
-T = TypeVar("T")
 
 
 def names_people(field: str) -> bool:
@@ -142,7 +141,7 @@ class Eraser:
         """Return whether the person's name appears as a whole word in a text."""
         return self._word.search(text) is not None
 
-    def erase(self, value: T, field: str = "", *, is_definition: bool = False) -> T:
+    def erase[T](self, value: T, field: str = "", *, is_definition: bool = False) -> T:
         """Return a copy of a value with the name erased, or the same object if nothing changes."""
         result: Any = value
         if self.spares_output and field in OUTPUT:
@@ -194,7 +193,7 @@ class Eraser:
             names = [member.name for member in dataclasses.fields(value)]
             return dataclasses.replace(value, **{n: erase(getattr(value, n), n) for n in names})
         if hasattr(value, "_fields"):
-            return type(value)(*map(erase, value, value._fields))
+            return type(value)(*map(erase, value, value._fields, strict=False))
         return value
 
 

@@ -11,12 +11,12 @@ import re
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from enum import StrEnum
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
 
-Value: TypeAlias = str | int | float | bool | datetime | date | None
-Given: TypeAlias = str | int | float | bool | None
+Value = str | int | float | bool | datetime | date | None
+Given = str | int | float | bool | None
 """A query parameter's value as it appears in JSON."""
 
 INTEGER_MAX: Final = 2**63 - 1
@@ -172,7 +172,7 @@ def validate_parameter(name: str, value: Any, kind: ParameterType) -> Value:
     plain = value if value is None or isinstance(value, str | int | float) else str(value)
     try:
         return coerce_parameter(plain, kind)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         article = "an" if kind is ParameterType.INTEGER else "a"
         excerpt = str(value)[:60]
         reason = f"{excerpt!r} is not {article} {kind.value}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final, TypeVar
+from typing import Final
 
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
@@ -82,10 +82,7 @@ class Pause:
         return self.until_us is not None and self.until_us <= now
 
 
-P = TypeVar("P", bound=Pause)
-
-
-def pause_of(pauses: Iterable[P], job: Job, instant: Instant) -> P | None:
+def pause_of[P: Pause](pauses: Iterable[P], job: Job, instant: Instant) -> P | None:
     """Return the pause that covers a job's fire time; if several do, the one that ends last."""
     matching = [pause for pause in pauses if pause.holds(instant) and pause.scope.covers(job)]
     return max(matching, key=_end, default=None)

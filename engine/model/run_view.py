@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Literal, NamedTuple, Self, TypeAlias
+from typing import Annotated, Final, Literal, NamedTuple, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
 from engine.model.validation.checked import Checked
 
-Statistic: TypeAlias = Literal["median", "mean", "p95", "max", "total"]
+Statistic = Literal["median", "mean", "p95", "max", "total"]
 METRIC: Final = "metric:"
 TAG: Final = "tag:"
 OUTPUT: Final = "output:"

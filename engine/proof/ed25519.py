@@ -7,14 +7,14 @@ its timing reveals nothing; signing uses `cryptography`.
 from __future__ import annotations
 
 from hashlib import sha512
-from typing import Final, TypeAlias
+from typing import Final
 
 _P: Final = 2**255 - 19
 _ORDER: Final = 2**252 + 27742317777372353535851937790883648493
 _D: Final = -121665 * pow(121666, -1, _P) % _P
 _ROOT: Final = pow(2, (_P - 1) // 4, _P)
 """A square root of -1 modulo the field prime."""
-Point: TypeAlias = tuple[int, int, int, int]
+type Point = tuple[int, int, int, int]
 """A point (X, Y, Z, T) on the curve -x² + y² = 1 + dx²y², with x = X/Z, y = Y/Z, xy = T/Z."""
 _NEUTRAL: Final[Point] = (0, 1, 1, 0)
 

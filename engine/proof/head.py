@@ -32,7 +32,7 @@ class AuditHead(Value, frozen=True, kw_only=True):
         try:
             key, signature = bytes.fromhex(self.key), bytes.fromhex(self.signature)
             return is_signed(key, self.message, signature)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return False
 
 

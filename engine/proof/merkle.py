@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from hashlib import sha256
-from typing import Final, TypeAlias
+from typing import Final
 
-Subtree: TypeAlias = Callable[[int, int], bytes]
+type Subtree = Callable[[int, int], bytes]
 EMPTY: Final = sha256(b"").digest()
 """The root hash of a Merkle tree without leaves."""
 
@@ -70,7 +70,7 @@ def root_of(leaves: Iterable[bytes]) -> bytes:
     level = list(leaves)
     while len(level) > 1:
         alone = level[len(level) // 2 * 2 :]  # an unpaired last node moves up unchanged
-        level = [*map(node_hash, level[::2], level[1::2]), *alone]
+        level = [*map(node_hash, level[::2], level[1::2], strict=False), *alone]
     return level[0] if level else EMPTY
 
 

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Executor
 from functools import partial
 from itertools import islice
-from typing import TypeAlias
 
 import structlog
 
@@ -60,7 +59,7 @@ STEP_US_MAX = GRACE_US
 
 CORRECTION_LATE_WINDOW_US = 60_000_000
 """Fire times within this period before a time correction are late; earlier ones are missed."""
-Repeats: TypeAlias = BeginBackfill | BeginRedrive | AdvanceRepair
+Repeats = BeginBackfill | BeginRedrive | AdvanceRepair
 
 
 class Agenda:

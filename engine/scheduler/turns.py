@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from engine.core.ids import ExecutionId
-
-Item = TypeVar("Item")
 
 TURN_US: Final = 200_000
 """The time after which a namespace's other runs wait for the next round of planning."""
@@ -21,7 +19,7 @@ class Turns:
         self._monotonic_us = monotonic_us
         self.deferred: list[ExecutionId] = []
 
-    def serve(self, runs: Iterable[tuple[str, ExecutionId, Item]]) -> Iterator[Item]:
+    def serve[Item](self, runs: Iterable[tuple[str, ExecutionId, Item]]) -> Iterator[Item]:
         """Yield the item of each run whose namespace has time left, and time the caller's work."""
         spent_us: Counter[str] = Counter()
         for namespace, run, item in runs:

@@ -277,7 +277,9 @@ class _RunPlan:
                 f"is {limits.FAN_OUT_ITEMS.maximum:,}"
             )
         if values:
-            entries = map(Masked, values, shown if isinstance(shown, list) else repeat(HIDDEN))
+            entries = map(
+                Masked, values, shown if isinstance(shown, list) else repeat(HIDDEN), strict=False
+            )
             self.spreads.append(Spread(self.run, name, [*map(self._stored_entry, entries)]))
         else:
             self._settle(name, StepStatus.SUCCESS, output="[]")

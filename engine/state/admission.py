@@ -10,7 +10,7 @@ A circuit breaker is the exception: only the dispatcher knows it, and puts an ad
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec import UNSET, structs
 
@@ -48,7 +48,7 @@ OUTAGE_US: Final = 60_000_000
 
 EARLIER_RUN: Final = "an earlier run of the job"
 
-Restrictions: TypeAlias = Mapping[JobId, Obstacle]
+Restrictions = Mapping[JobId, Obstacle]
 """Obstacles from policies and data residency. The proposer finds them with `View.restrictions`."""
 
 _ALLOW, _FORBID = Concurrency.ALLOW, Concurrency.FORBID

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Job
@@ -21,9 +21,9 @@ from engine.state.slots import exhausted
 from engine.state.state import State
 from engine.state.step_overlap import blockers
 
-Vertex: TypeAlias = str | Part
+Vertex = str | Part
 """A vertex of the wait graph: a run id, a semaphore key, or a step without a run yet."""
-WaitGraph: TypeAlias = dict[Vertex, list[list[Vertex]]]
+WaitGraph = dict[Vertex, list[list[Vertex]]]
 """What each vertex waits for, in groups. One member of every group must end."""
 
 

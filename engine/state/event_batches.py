@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from typing import Final, TypeAlias
+from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
 from engine.model.events.event_batch import EventBatch, PartialSequence, SequenceSenders
@@ -15,7 +15,7 @@ TAKEN_MAX: Final = 100_000
 """Maximum number of accepted events remembered in the state. Older ones are in the history."""
 PLACES_MAX: Final = 100_000
 
-PartialMatches: TypeAlias = tuple[PartialSequence | None, ...]
+PartialMatches = tuple[PartialSequence | None, ...]
 
 
 @dataclass(slots=True)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from msgspec import structs
 
@@ -20,7 +20,7 @@ from engine.model.runs.redaction import Replacer
 from engine.model.runs.work import WorkRecord
 from engine.state.state import State
 
-Quotations: TypeAlias = dict[str, dict[str, str]]
+Quotations = dict[str, dict[str, str]]
 """By the key of a record, its new texts under the hashes of the old ones."""
 
 

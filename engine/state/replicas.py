@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import msgspec
 
@@ -35,7 +35,7 @@ OPEN: Final = "open"
 DECIDED: Final = "decided"
 STATES: Final = (SETTLED, OPEN, DECIDED)
 
-ReplicatedDocument: TypeAlias = Job | Resource | Calendar
+ReplicatedDocument = Job | Resource | Calendar
 
 
 class Replica(Stamp, frozen=True, array_like=True):

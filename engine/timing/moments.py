@@ -95,7 +95,7 @@ def parse_moment(
         )
     except _Contradiction as error:
         reason = str(error)
-    except (ValueError, OverflowError, ZoneInfoNotFoundError):
+    except ValueError, OverflowError, ZoneInfoNotFoundError:
         reason = f"{text[:60]!r} is not a time"
     raise InvalidDocument([Problem(field, reason, HINT)])
 

@@ -10,7 +10,7 @@ import re
 from calendar import monthrange
 from collections.abc import Callable
 from datetime import UTC, date, datetime, time, timedelta
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from engine.core.english import MONTHS, WEEKDAYS
 from engine.timing.numbers import AMOUNT, NUMBER, parse_number
@@ -44,7 +44,6 @@ _YEAR: Final = r"(?:19|20)\d\d"
 _DAY: Final = r"\d\d?(?:st|nd|rd|th)?"
 DAY_OF_MONTH: Final = r"the \d\d?(?:st|nd|rd|th)"
 _UNIT: Final = "minute|min|hour|hr|h|day|d|week|fortnight|month|quarter|year"
-DateT = TypeVar("DateT", bound=date)
 _MONTHS_IN: Final = {"month": 1, "quarter": 3, "year": 12}
 _HOURS_IN: Final = {"m": 1 / 60, "h": 1, "d": 24, "w": 168, "f": 336}
 _ORDINALS: Final = ("first", "second", "third", "fourth")
@@ -72,7 +71,7 @@ def _whole_day(day: datetime, days: int = 0) -> tuple[datetime, datetime]:
     return _midnight(day, days), _midnight(day, days + 1)
 
 
-def add_months(moment: DateT, months: int) -> DateT:
+def add_months[DateT: date](moment: DateT, months: int) -> DateT:
     """Return the same day in another month, or that month's last day if it is shorter."""
     year, month = divmod(moment.year * 12 + moment.month - 1 + months, 12)
     day = min(moment.day, monthrange(year, month + 1)[1])

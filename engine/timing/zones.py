@@ -166,7 +166,7 @@ def find_zone(name: str) -> Zone:
         raise InvalidDocument([Problem("timezone", reason, hint)])
     try:
         info = ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         # OSError is raised for a directory of the zone database, such as "America".
         if near := _names_by_casefold().get("_".join(name.split()).casefold()):
             hint = f"did you mean {near}?"

@@ -161,7 +161,7 @@ def _changes(console: Console, anomaly: types.Finding) -> None:
         return
     try:
         is_of_interest = OTHER in st.query_params or read_changes(console, run)["changes"]
-    except (ApiError, Unreachable):  # the run's own page says why
+    except ApiError, Unreachable:  # the run's own page says why
         return
     if is_of_interest:
         show_changes(console, {"id": run, "job_id": anomaly["job_id"]})

@@ -53,7 +53,7 @@ def render(console: Console) -> None:
     try:
         console.zone = find_zone(st.query_params.get(ZONE) or viewer_zone).name
         selection = orjson.loads(st.query_params.get(SELECTED) or "null")
-    except (InvalidDocument, ValueError):
+    except InvalidDocument, ValueError:
         selection = None
         st.warning("The link's time zone or selection is invalid, and is ignored.")
     with header("Explore"):

@@ -200,7 +200,7 @@ def _image_finder(console: Console, document: ResultFile) -> Callable[[str], str
             content = _read_start(console, image, bytes_left)
             bytes_left -= len(content)
             return previews.image_url(content) if bytes_left else path
-        except (ApiError, previews.UnreadableFileError):  # the browser shows its description
+        except ApiError, previews.UnreadableFileError:  # the browser shows its description
             return path
 
     return find_image

@@ -126,7 +126,7 @@ def _output(output: Output, title: str, key: str) -> None:
             show_markdown(_joined(markdown))
         else:
             _text_output(output)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         st.caption("This output is damaged.")
         _text_output(output)
 

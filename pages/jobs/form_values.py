@@ -50,7 +50,7 @@ def form_values(
             continue
         try:
             section[name] = value if _is_shown_as_written(path, value) else _parsed(path, value)
-        except (InvalidDocument, KeyError):
+        except InvalidDocument, KeyError:
             not_shown.append(path)
     if lacks_own_schedule(document):  # the document of a follower has its upstream's schedule
         values["schedule"] = ""

@@ -55,7 +55,7 @@ def show_save_plan(
     identity = stored["id"] if stored else ""
     try:
         plan = console.client.assistant.plan_job({"document": patch, "job": identity})
-    except (ApiError, Unreachable):
+    except ApiError, Unreachable:
         return
     if can_run or plan["differences"] or plan["warnings"] or not plan["allowed"]:
         with section("Effect of saving", key="plan"):

@@ -67,7 +67,7 @@ def _report_fields(report: Mapping[str, Any]) -> dict[str, Any]:
 
 def restored_document(job: Mapping[str, Any]) -> dict[str, Any]:
     """Return the document of a new, disabled job that is defined like another."""
-    document = deepcopy(portable_document(job)) | {"enabled": False}
+    document: dict[str, Any] = deepcopy(portable_document(job)) | {"enabled": False}
     kind = protocol_of(job)
     if kind in _UNIQUE_OPTIONS:
         document["dispatch"][kind].pop(_UNIQUE_OPTIONS[kind], None)

@@ -43,7 +43,7 @@ def missing_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisi
         if kind == "command" and options.get("labels") and isinstance(options["labels"], dict):
             return _missing_worker(console, options["labels"], mode)
         node = console.client.list_protocols()
-    except (ApiError, Unreachable):
+    except ApiError, Unreachable:
         return None
     if kind == "command" and mode not in node["command_modes"]:
         return Prerequisite(

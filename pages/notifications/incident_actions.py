@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final, Literal, TypeVar
+from typing import TYPE_CHECKING, Final, Literal
 
 import streamlit as st
 
@@ -16,7 +16,6 @@ from pages.work.repair import RepairDraft, repair_rows
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-R = TypeVar("R")
 SNOOZES: Final = {"2h": "2 hours", "8h": "8 hours", "1d": "1 day", "7d": "1 week", "0s": "Off"}
 
 
@@ -37,7 +36,7 @@ def describe_change(change: types.PriorChange) -> str:
     return f"{change['by']} edited {change['kind']} {change['name']}{fields}"
 
 
-def incident_actions(
+def incident_actions[R](
     console: Console, incident_of: Callable[[R], types.Incident | None]
 ) -> list[Action[R]]:
     """Return the actions that the user may take on the rows that are incidents."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, NoReturn, TypeVar
+from typing import Any, Final, NoReturn
 
 import streamlit as st
 
@@ -21,7 +21,6 @@ from app.console.widgets.resource_form import (
 )
 from app.formats.document import write_yaml
 
-R = TypeVar("R", bound=Mapping[str, Any])
 EDIT_PARAM: Final = "edit"
 """URL parameter that names the resource whose dialog is open, as `namespace/name`."""
 ROWS_MAX: Final = 25
@@ -55,8 +54,8 @@ class EditForm(ResourceForm):
             return client.request("PUT", path, document=document, key=key, if_match=version)
 
         intent = f"edit_{self.draft.identity}_{version}_{hash(str(document))}"
-        saved: dict[str, Any]
-        saved, warnings = save_form(self.console, self.draft, intent, write)
+        answer, warnings = save_form(self.console, self.draft, intent, write)
+        saved: dict[str, Any] = answer
         self.draft.put("version", saved["version"])
         self.console.flash_with_warnings(f"Saved {plain(ref)}", warnings)
         return saved
@@ -71,7 +70,7 @@ class EditForm(ResourceForm):
         st.query_params.pop(EDIT_PARAM, None)
 
 
-def resource_list(
+def resource_list[R: Mapping[str, Any]](
     console: Console,
     kind: str,
     resources: Sequence[R],
@@ -114,7 +113,7 @@ def resource_list(
             dialog(_edit_dialog)(console, kind, resource, body)
 
 
-def _matching(kind: str, resources: Sequence[R]) -> Sequence[R]:
+def _matching[R: Mapping[str, Any]](kind: str, resources: Sequence[R]) -> Sequence[R]:
     """Return the resources to show. A long list gets a search box."""
     if len(resources) <= ROWS_MAX:
         return resources

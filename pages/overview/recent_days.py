@@ -59,7 +59,7 @@ def _show_result(console: Console, result: types.LatestResult) -> None:
             previews.show_figure(figure, alt=result["name"], key="latest_result_chart")
         else:
             st.caption("This file is not a chart.")
-    except (ApiError, ValueError, TypeError, RecursionError):  # its job's page says why
+    except ApiError, ValueError, TypeError, RecursionError:  # its job's page says why
         st.caption("This file cannot be shown.")
 
 

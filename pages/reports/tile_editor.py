@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypeAlias, cast
+from typing import Any, Final, NamedTuple, cast
 
 import streamlit as st
 
@@ -12,7 +12,7 @@ from app.console.session import Console
 from app.console.widgets.button_keys import DROPPED
 from engine.model.kinds.report import ReportSpec
 
-Part: TypeAlias = dict[str, Any]
+type Part = dict[str, Any]
 REPORT: Final = "report"
 """The URL parameter that selects a report by its name or its title."""
 EDITED: Final = "_edited_tile"

@@ -90,7 +90,7 @@ def _pretty(body: str) -> str:
     """Indent a JSON body. Return any other text unchanged."""
     try:
         return json.dumps(json.loads(body), indent=2, ensure_ascii=False)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return body
 
 

@@ -85,7 +85,10 @@ def _figure(bars: list[dict[str, Any]]) -> Figure:
                 "hoverinfo": "text",
             }
         )
-    frame = layout(ROW_PX * len(bars) + AXIS_PX) | {"barmode": "overlay", "showlegend": True}
+    frame: dict[str, Any] = layout(ROW_PX * len(bars) + AXIS_PX) | {
+        "barmode": "overlay",
+        "showlegend": True,
+    }
     frame["legend"] = LEGEND | {"y": 0, "yanchor": "top"}
     frame["xaxis"] |= {"side": "top", "title": {"text": f"{unit} since the start"}}
     frame["yaxis"] |= {

@@ -16,8 +16,6 @@ from pathlib import Path
 
 REAL_TIME_NS = time.time_ns
 RESUME = opmap["RESUME"]
-INLINED = ("<listcomp>", "<dictcomp>", "<setcomp>")
-"""These are calls only before Python 3.12."""
 
 
 class CallCounter:
@@ -54,8 +52,7 @@ def _new_call(frame):
     """Calls within the standard library get no name: they differ between Python versions."""
     module, caller = (f.f_globals.get("__name__", "") if f else "" for f in (frame, frame.f_back))
     is_internal = module == __name__ or (is_stdlib(module) and is_stdlib(caller))
-    is_counted = not is_internal and frame.f_code.co_name not in INLINED
-    return {"function": f"{module}.{frame.f_code.co_qualname}" if is_counted else "", "count": 0}
+    return {"function": "" if is_internal else f"{module}.{frame.f_code.co_qualname}", "count": 0}
 
 
 def is_stdlib(module):

@@ -150,7 +150,7 @@ def send(
             try:
                 line.request("POST", "/api/v1/events", body, HEADERS)
                 return line.getresponse().status
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 return 0
 
     def one(first: int) -> None:

@@ -63,7 +63,7 @@ def test_a_backfill_and_a_pause_survive_failover(tmp_path: Path) -> None:
 def _done(nodes: Cluster, identity: str) -> dict[str, object] | None:
     try:
         backfill: dict[str, object] = nodes.leader().request("GET", f"/api/v1/backfills/{identity}")
-    except (httpx.HTTPError, AssertionError):
+    except httpx.HTTPError, AssertionError:
         return None
     return backfill if backfill["state"] == "done" else None
 

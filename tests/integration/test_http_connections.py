@@ -299,7 +299,9 @@ def test_google_auth_uses_a_service_account_key(cloud: Cloud) -> None:
         assert bench.run().outcome is SUCCESS, bench.results[0].error
     (_, _, form), (path, headers, _) = cloud.asked
     assertion = form.partition("assertion=")[2]
-    claims = jwt.decode(assertion, key.public_key(), ["RS256"], audience=f"{cloud.url}/token")
+    claims = jwt.decode(
+        assertion, jwt.Key.load(key.public_key(), "RS256"), ["RS256"], audience=f"{cloud.url}/token"
+    )
     assert (claims["iss"], claims["target_audience"]) == ("jobs@p.test", cloud.url)
     assert (path, headers["Authorization"]) == ("/run", "Bearer of-cloud")
 

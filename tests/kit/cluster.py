@@ -325,7 +325,7 @@ class Cluster:
                 try:
                     if node.status()["is_leader"]:
                         return node
-                except (httpx.HTTPError, AssertionError, json.JSONDecodeError):
+                except httpx.HTTPError, AssertionError, json.JSONDecodeError:
                     continue
             return None
 

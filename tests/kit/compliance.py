@@ -258,7 +258,8 @@ def on_one_host(cluster: Cluster) -> None:
 
 
 def policy(**fields: Any) -> Callable[[Cluster], None]:
-    return lambda cluster: cluster.save("policy", "names", **{"rules": [HAS_NAME]} | fields)
+    fields.setdefault("rules", [HAS_NAME])
+    return lambda cluster: cluster.save("policy", "names", **fields)
 
 
 # fmt: off

@@ -53,7 +53,7 @@ class Editor:
                                 self.synced.set()
                             if reply is not None:
                                 await socket.send(reply)
-            except (OSError, WebSocketException):
+            except OSError, WebSocketException:
                 pass
             self.socket = None
             self.synced.clear()

@@ -5,12 +5,10 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-async def each(items: Iterable[T], do: Callable[[T], Awaitable[Any]], at_once: int) -> None:
+async def each[T](items: Iterable[T], do: Callable[[T], Awaitable[Any]], at_once: int) -> None:
     """Await `do` for each item, with at most `at_once` calls running concurrently."""
     remaining = iter(items)
 
@@ -28,7 +26,7 @@ class Loop:
         self._thread = threading.Thread(target=self._loop.run_forever, name="loop", daemon=True)
         self._thread.start()
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine on the loop and return its result."""
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(60)
 

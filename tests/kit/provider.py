@@ -121,7 +121,9 @@ class Signer:
         claims |= said
         claims = {name: value for name, value in claims.items() if value is not None}
         named = {"kid": self.name} if self.names_keys else {}
-        return jwt.encode(claims, key or self.key, "ES256", headers=named | (header or {}))
+        return jwt.encode(
+            claims, jwt.Key.load(key or self.key, "ES256"), "ES256", headers=named | (header or {})
+        )
 
     def stop(self) -> None:
         self.server.shutdown()

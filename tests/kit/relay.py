@@ -115,8 +115,7 @@ class Relay:
         for link in self._links:
             link.is_dropped = True
             for writer in link.writers:
-                with suppress(AttributeError):  # a closed TLS transport, in Python 3.11.2
-                    writer.transport.abort()
+                writer.transport.abort()
         self._links.clear()
         await asyncio.sleep(0)  # the sockets close in the next iteration of the loop
 

@@ -69,7 +69,7 @@ def is_disturbed(node: Node) -> bool:
     try:
         response = HTTP.get(f"{node.url}/api/v1/cluster/status", timeout=30)
         alarms = response.json()["data"]["alarms"]
-    except (httpx.HTTPError, KeyError, ValueError):
+    except httpx.HTTPError, KeyError, ValueError:
         return True
     return any("is injecting a fault" in alarm for alarm in alarms) or has_burden(node)
 

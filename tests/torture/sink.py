@@ -53,7 +53,7 @@ class Sink:
         try:
             while await self._answer(reader, writer):
                 pass
-        except (OSError, asyncio.IncompleteReadError):
+        except OSError, asyncio.IncompleteReadError:
             pass  # killed nodes are expected to break connections
         finally:
             writer.close()

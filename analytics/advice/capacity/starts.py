@@ -83,7 +83,7 @@ def _awaited_ends(upstream: tuple[Floats, Floats] | None, fire_s: Floats) -> Flo
     if upstream is None:
         return fire_s
     fires, ends = upstream
-    return np.append(-np.inf, ends)[np.searchsorted(fires, fire_s, side="right")]
+    return np.asarray(np.append(-np.inf, ends)[np.searchsorted(fires, fire_s, side="right")])
 
 
 def _overlapping(fire_s: Floats, end_s: Floats) -> NDArray[np.bool_]:

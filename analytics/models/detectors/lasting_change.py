@@ -183,7 +183,7 @@ def _trailing_medians(runs: Runs) -> tuple[Floats, Floats]:
     return recent, normal
 
 
-def _score(apart: Floats, scale: Scale) -> Floats:
+def _score(apart: Floats | float, scale: Scale) -> Floats:
     """Return distances from the normal level, where 1 is the edge of the expected range."""
     return np.asarray(
         np.maximum(apart / np.log(scale.level_rise), -apart / np.log(scale.level_fall))

@@ -82,6 +82,6 @@ class TokenBorrower:
             )
             data = response.raise_for_status().json()["data"]
             return float(data["given"]), float(data["left"])
-        except (httpx.HTTPError, ValueError, KeyError, TypeError):
+        except httpx.HTTPError, ValueError, KeyError, TypeError:
             pass  # the peer is down or predates rate limits; the node count will catch up
         return 0.0, 0.0

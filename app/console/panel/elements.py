@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeAlias
+from typing import Any
 
-Element: TypeAlias = tuple[Any, ...]
+type Element = tuple[Any, ...]
 """An element's name, its attributes, and then its children."""
-Content: TypeAlias = Element | str | None
+Content = Element | str | None
 
 
 def element(selector: str, *children: Content, **attributes: object) -> Element:

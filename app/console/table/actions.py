@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass
 from http import HTTPStatus
-from typing import Any, Final, Generic, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.table.paging import R
 from app.console.widgets.format import plain
 from engine.core.english import counted
 from engine.core.ids import sub_request_id
@@ -42,7 +41,7 @@ class Result:
 
 
 @dataclass(frozen=True)
-class Action(Generic[R]):
+class Action[R]:
     """A button in a table's toolbar.
 
     Attributes:

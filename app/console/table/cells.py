@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from app.console.widgets.format import clock, exact_time, status_color
 
-Part: TypeAlias = dict[str, Any]
-Cell: TypeAlias = "str | int | Part | Sequence[Cell] | None"
+type Part = dict[str, Any]
+type Cell = str | int | Part | Sequence[Cell] | None
 """Text, one of the parts below, or several cells side by side. An empty cell shows a dash."""
 
 

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass
-from typing import Any, Generic, Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple
 
 from app.console.table.cells import Cell
 
-R = TypeVar("R")
-
 
 @dataclass(frozen=True)
-class Column(Generic[R]):
+class Column[R]:
     """A column of a table.
 
     Attributes:
@@ -57,7 +55,7 @@ class PageRequest(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Rows(Generic[R]):
+class Rows[R]:
     """One page of rows, and the number of rows on all pages."""
 
     rows: Sequence[R]
@@ -65,7 +63,7 @@ class Rows(Generic[R]):
     next_cursor: str | None
 
 
-def page_of_list(rows: Sequence[R], columns: Sequence[Column[R]], page: PageRequest) -> Rows[R]:
+def page_of_list[R](rows: Sequence[R], columns: Sequence[Column[R]], page: PageRequest) -> Rows[R]:
     """Sort a complete list by the values behind its cells, and return one page of it."""
     sort = page.sort
     orders = {column.sort_name: column.order for column in columns}

@@ -16,7 +16,7 @@ import streamlit as st
 from app.console.bundles import bundled_component
 from app.console.session import Console
 from app.console.table.actions import Action, Item, Result
-from app.console.table.paging import Column, PageRequest, R, Rows, page_of_list
+from app.console.table.paging import Column, PageRequest, Rows, page_of_list
 from app.console.widgets.format import plain
 from app.console.widgets.live import showing_errors
 from engine.core.english import counted
@@ -56,7 +56,7 @@ class _State:
             self.result, self.everything, self.selection = result, None, new_request_id()
 
 
-def table(
+def table[R](
     console: Console | None,
     source: Sequence[R] | Callable[[PageRequest], Rows[R]],
     columns: Sequence[Column[R]],
@@ -160,7 +160,7 @@ def report_result(key: str, result: Result) -> None:
     st.session_state[f"_{key}_result"] = result
 
 
-def show_actions(
+def show_actions[R](
     key: str, actions: Sequence[Action[R]], started: tuple[str, list[Item]] | None
 ) -> None:
     """Show the dialog and the result of an action on rows that the panel `key` has drawn.
@@ -187,7 +187,7 @@ def _store_event(key: str) -> None:
         st.session_state[f"_{key}_event"] = event
 
 
-def _navigate(
+def _navigate[R](
     state: _State, event: dict[str, Any], columns: Sequence[Column[R]], *, is_main: bool
 ) -> None:
     """Apply a change of the order or of the page."""
@@ -209,7 +209,7 @@ def _navigate(
         state.cursors.pop()
 
 
-def _continue_action(state: _State, actions: Sequence[Action[R]]) -> None:
+def _continue_action[R](state: _State, actions: Sequence[Action[R]]) -> None:
     """Draw the dialog of the pending action. It stays open however often the page is redrawn."""
     label, items = state.pending or ("", [])
     action = next((action for action in actions if action.label == label), None)

@@ -53,7 +53,7 @@ def _lines(value: Any) -> list[str]:
         return [f"{name}: {item}" for name, item in value.items()]
     try:
         read = json.loads(str(value))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return str(value).splitlines()
     # Indent JSON, so that the diff shows the changed members and not one long line.
     return (

@@ -19,7 +19,7 @@ def identity_provider(console: Console) -> Any:
     """Return the node's identity provider, or None if it has none or does not respond."""
     try:
         return console.client.request("GET", "/auth/provider")
-    except (ApiError, Unreachable):
+    except ApiError, Unreachable:
         return None
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from datetime import datetime
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from analytics.charts.units import format_cell
 from analytics.reports import document
@@ -13,7 +13,7 @@ from app.console.session import Console
 from app.console.table import Cell, Column, Link, table, text
 from app.console.widgets.format import display_now
 
-Row: TypeAlias = tuple[int, tuple[document.Cell, ...]]
+type Row = tuple[int, tuple[document.Cell, ...]]
 """A row's position in the result, and its values."""
 _LINKED_IDS: Final = {
     "execution": re.compile("exe_[0-9a-f]{20}"),

@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from operator import itemgetter
-from typing import Any, TypeVar
+from typing import Any
 
 from app.console.panel import panel, parts
 from app.console.session import Console
 from app.console.table import Column, Link, badge, chosen_id, table, text
 from engine.core.english import counted
-
-S = TypeVar("S", bound=Mapping[str, Any])
 
 
 def show_health(noun: str, states: Sequence[tuple[str, str]], *, key: str) -> None:
@@ -28,7 +26,7 @@ def show_health(noun: str, states: Sequence[tuple[str, str]], *, key: str) -> No
     panel(parts.answer(sentence, f"{aside}."), key=f"{key}_health")
 
 
-def select_status(
+def select_status[S: Mapping[str, Any]](
     console: Console,
     kind: str,
     statuses: Sequence[S],

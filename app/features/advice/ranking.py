@@ -125,7 +125,7 @@ def _current(
     """Complete a recommendation's document, or return None if it cannot be carried out now."""
     if services.view.canary(job.id):
         return None
-    row = document | {
+    row: dict[str, Any] = document | {
         "job_id": job.id,
         "job_name": job.name,
         "namespace": job.namespace,

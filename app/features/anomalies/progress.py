@@ -58,7 +58,7 @@ def load_progress(export_dir: Path) -> ImportProgress:
     """Return the saved progress, or none if its file is missing or damaged."""
     try:
         return msgspec.json.decode((export_dir / PROGRESS_FILE).read_bytes(), type=ImportProgress)
-    except (FileNotFoundError, msgspec.DecodeError):
+    except FileNotFoundError, msgspec.DecodeError:
         return ImportProgress()
 
 

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 import numpy as np
 import pyarrow as pa
@@ -23,7 +23,7 @@ from engine.history.export.reader import FAILURES_MAX, FailureRow
 CACHED_RUNS_MAX: Final = 1_000_000
 """Limit of the cache, about 70 MiB. Jobs that do not fit are read from the files again."""
 
-RunRecords: TypeAlias = NDArray[np.void]
+type RunRecords = NDArray[np.void]
 """A structured array with the columns of `Runs`, which is smaller and faster to extend."""
 _NUMBERS: Final = {
     "at_us": np.int64,

@@ -127,7 +127,11 @@ def runs_of(expressions: Expressions) -> dict[str, Runs]:
     parts, runs = [*map(_bit_sets, expressions.values())], {}
     for level in _LEVELS:
         together = [
-            reduce(or_, (other[0] for other in parts if all(map(and_, part[1:], other[1:]))), 0)
+            reduce(
+                or_,
+                (other[0] for other in parts if all(map(and_, part[1:], other[1:], strict=False))),
+                0,
+            )
             for part in parts
         ]
         runs[level] = Runs(reduce(or_, together, 0), max(map(int.bit_count, together), default=0))

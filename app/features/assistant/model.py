@@ -179,6 +179,6 @@ def _parse_json_object(dialect: Dialect, response: StoreResponse) -> dict[str, A
             raise ModelResponseError("the model reached its token limit before it had finished")
         text = dialect.text(response.body)
         parsed = json.JSONDecoder().raw_decode(text, text.index("{"))[0]
-    except (LookupError, TypeError, ValueError, AttributeError, RecursionError):
+    except LookupError, TypeError, ValueError, AttributeError, RecursionError:
         raise ModelResponseError("the model's response contains no JSON object") from None
     return parsed if isinstance(parsed, dict) else {}

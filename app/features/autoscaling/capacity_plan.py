@@ -307,7 +307,7 @@ def _past_runs(
     most = min(RUNS_MAX, max(RUNS_MIN, ROWS_MAX // max(1, len(jobs))))
     past = past_of(latest_runs(history, jobs, day_us - HISTORY_DAYS * DAY_US, day_us, most), jobs)
     past = past.select(np.isin(past.job, past.job[past.due_s >= since_us / SECOND_US]))
-    idle = (planned[number] for number in np.setdiff1d(np.arange(len(jobs)), past.job))
+    idle = (planned[number] for number in np.setdiff1d(np.arange(len(jobs)), past.job).tolist())
     if infrequent := [job.id for job in idle if job.enabled and job.spec.schedule]:
         runs = latest_runs(history, infrequent, day_us - HISTORY_US, day_us, INFREQUENT_RUNS)
         past = PastRuns.merge(past, past_of(runs, jobs))

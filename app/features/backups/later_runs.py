@@ -193,7 +193,9 @@ class LaterRuns:
             if "work_key" not in table.column_names:  # an old backup
                 table = table.append_column("work_key", pa.nulls(len(table)))
             *texts, times = table.select(LaterRun._fields).columns
-            yield from map(LaterRun, *(c.to_pylist() for c in (*texts, times.cast("int64"))))
+            yield from map(
+                LaterRun, *(c.to_pylist() for c in (*texts, times.cast("int64"))), strict=False
+            )
 
     def _from_log(
         self, chain: Chain, after: int, unfinished: dict[ExecutionId, LaterRun]

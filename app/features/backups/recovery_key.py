@@ -49,7 +49,7 @@ class RecoveryKey:
         try:
             raw = b32decode(characters + "====", casefold=True, map01="I")
             return cls(X25519PrivateKey.from_private_bytes(raw))
-        except (binascii.Error, ValueError):
+        except binascii.Error, ValueError:
             raise ChronosError(
                 "this is not a recovery key, which has 13 groups of 4 letters and digits"
             ) from None

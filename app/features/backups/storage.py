@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from hashlib import sha256
 from io import BytesIO
 from pathlib import Path, PurePosixPath
-from typing import Any, BinaryIO, Final, TypeVar
+from typing import Any, BinaryIO, Final
 
 import msgspec
 
@@ -23,7 +23,6 @@ from engine.core.errors import ChronosError
 from engine.core.files import open_atomically
 from engine.core.ids import Instant
 
-T = TypeVar("T")
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
 REQUEST_S: Final = 60
@@ -234,7 +233,7 @@ class Storage:
         ):
             shutil.copyfileobj(file, out, PIECE_BYTES)
 
-    def read_json(self, name: str, kind: type[T]) -> T:
+    def read_json[T](self, name: str, kind: type[T]) -> T:
         """Read a small JSON file. The result has the default values if there is no such file."""
         if not self.exists(name):
             return kind()

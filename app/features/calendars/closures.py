@@ -18,6 +18,7 @@ from functools import lru_cache
 from textwrap import dedent
 from threading import Lock
 from typing import Final, NamedTuple
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import holidays
 import icalendar
@@ -267,6 +268,7 @@ def _series(ics: str) -> list[icalendar.Calendar]:
     for number, calendar in enumerate(calendars):
         if not isinstance(calendar, icalendar.Calendar):
             raise _ics_error("is not iCalendar: it has no VCALENDAR", "BEGIN:VCALENDAR")
+        _check_zone(calendar)
         for position, event in enumerate(calendar.walk("VEVENT"), 1):
             problems += [
                 _event_problem(event, position, message) for message in _event_errors(event)
@@ -289,6 +291,16 @@ def _series(ics: str) -> list[icalendar.Calendar]:
     if problems:
         raise InvalidDocument(problems[:_PROBLEMS_MAX])
     return list(series.values())
+
+
+def _check_zone(calendar: icalendar.Calendar) -> None:
+    """Refuse an unknown X-WR-TIMEZONE, which the library ignores: times would be read as UTC."""
+    if zone := calendar.get("X-WR-TIMEZONE"):
+        try:
+            ZoneInfo(str(zone))
+        except ZoneInfoNotFoundError, ValueError, OSError:
+            reason = f"X-WR-TIMEZONE: {str(zone)[:60]!r} is not a known time zone"
+            raise _ics_error(reason, "write a name such as Europe/Berlin") from None
 
 
 def _event_errors(event: icalendar.Component) -> Iterator[str]:

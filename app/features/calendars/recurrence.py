@@ -65,7 +65,7 @@ def can_match(rule: icalendar.vRecur, start: date, last_year: int) -> bool:
         event.add("DTSTART", shifted)
         later = recurring_ical_events.of(probe).after(shifted + timedelta(seconds=1))
         return next(later, None) is not None
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         return True  # the expansion reports an invalid rule
 
 

@@ -118,7 +118,7 @@ def _program(source: bytes) -> str | bytes:
             if isinstance(node, _DEFINITIONS) and ast.get_docstring(node) is not None:
                 del node.body[0]
         return ast.dump(tree)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return source
 
 

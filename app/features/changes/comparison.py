@@ -206,7 +206,7 @@ class _Comparison:
         if before.get("code") or after.get("code"):
             try:
                 paths = await self._code_of(before), await self._code_of(after)
-            except (Refusal, NotReady):
+            except Refusal, NotReady:
                 self.findings.not_compared.append("the code and packages, which are not available")
             else:
                 code = await run_in_threadpool(compare_code, *paths, failure)

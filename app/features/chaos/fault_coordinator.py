@@ -124,7 +124,7 @@ class FaultCoordinator:
             if error.response.status_code == httpx.codes.METHOD_NOT_ALLOWED:
                 message = f"{node} runs a release that does not report the effects of faults"
                 raise Refused("CONFLICT", message) from None
-        except (httpx.HTTPError, Refused):
+        except httpx.HTTPError, Refused:
             pass
         return None
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import orjson
 from fastapi import APIRouter
@@ -44,7 +44,6 @@ _REPLY_TIMED_OUT: Final = chat_reply("Still working; use the status command to c
 _LOG: Final = logging.getLogger(__name__)
 _background_tasks: set[asyncio.Task[Any]] = set()
 """Strong references to background tasks, because the event loop only keeps weak ones."""
-T = TypeVar("T")
 _RESPONSES: Final = documents(200, dict[str, Any], 400, 401, 503)
 
 
@@ -115,7 +114,7 @@ def _verify_signature(request: Request, signed: Callable[[], SignedMessage]) -> 
 def _parse_message(read: Callable[[bytes], ChatMessage], body: bytes) -> ChatMessage:
     try:
         return read(body)
-    except (AttributeError, LookupError, TypeError, ValueError):
+    except AttributeError, LookupError, TypeError, ValueError:
         raise invalid(
             "body",
             "the request is not a valid Slack or Teams command",
@@ -167,7 +166,7 @@ def _error_reply(response: Response) -> ChatReply:
     return chat_reply(error["message"], *list(hints)[:_HINTS_MAX])
 
 
-def _start_background_task(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+def _start_background_task[T](work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
     """Start a task that keeps running after the request's response is sent."""
     task = asyncio.create_task(work)
     _background_tasks.add(task)

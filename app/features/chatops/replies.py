@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from datetime import UTC, tzinfo
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from engine.core.clock import to_datetime
 from engine.core.ids import Instant
@@ -27,7 +27,7 @@ class Link(NamedTuple):
     url: str
 
 
-Line: TypeAlias = tuple[str | ChatTime | Link, ...]
+type Line = tuple[str | ChatTime | Link, ...]
 
 
 class Button(NamedTuple):

@@ -40,7 +40,7 @@ def read_signature(headers: Headers, body: bytes) -> SignedMessage:
     try:
         sent_at = datetime.fromisoformat(orjson.loads(body)["timestamp"]).astimezone(UTC)
         signature = b64decode(encoded, validate=True)
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         signature = b""
     if scheme.upper() != "HMAC" or not signature:
         raise Untrusted("has no Teams signature")
@@ -67,11 +67,11 @@ def _zone_of(activity: Any) -> tzinfo:
     """Return the sender's time zone, falling back to their current UTC offset."""
     try:
         return ZoneInfo(activity["localTimezone"])
-    except (KeyError, TypeError, ValueError, OSError):
+    except KeyError, TypeError, ValueError, OSError:
         pass
     try:
         return datetime.fromisoformat(activity["localTimestamp"]).tzinfo or UTC
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return UTC
 
 

@@ -60,7 +60,7 @@ async def limits(request: Request) -> Response:
     try:
         wanted = float(document["wanted"])
         name, key = str(document["limit"]), str(document["key"])
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         raise invalid(
             "wanted",
             "the request to borrow rate limit tokens is malformed",

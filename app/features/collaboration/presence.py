@@ -93,7 +93,7 @@ def _with_verified_name(text: str, name: str) -> str:
         raise InvalidFrame(f"a client's presence state is longer than {STATE_MAX:,} characters")
     try:
         state: Any = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         state = None
     if not isinstance(state, dict):
         raise InvalidFrame("a client's presence state is not a JSON object")

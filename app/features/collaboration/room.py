@@ -187,7 +187,7 @@ class Room:
         subscription = self._doc.observe(lambda event: changes.append(event.update))
         try:
             self._doc.apply_update(edit)
-        except (ValueError, RuntimeError):
+        except ValueError, RuntimeError:
             raise InvalidFrame("an edit to the draft is malformed") from None
         finally:
             self._doc.unobserve(subscription)

@@ -152,5 +152,5 @@ async def _send_frames(member: Member, connection: FrameConnection) -> None:
         while (frame := await member.next()) is not None:
             await connection.send(frame)
         await connection.close()
-    except (OSError, RuntimeError):  # the connection is closed, which the reader will notice
+    except OSError, RuntimeError:  # the connection is closed, which the reader will notice
         member.disconnect()

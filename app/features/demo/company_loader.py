@@ -118,7 +118,7 @@ class CompanyLoader:
 
     async def _validate(self, jobs: list[Document], resources: list[Document]) -> None:
         """Check the documents, the caller's permissions and the policies, without writing."""
-        options = self._write("dry-run") | {"dry_run": True}
+        options: dict[str, Any] = self._write("dry-run") | {"dry_run": True}
         if resources:
             documents = [(KINDS[item["kind"]], item) for item in resources]
             await self._gate.resources.apply(documents, **options)

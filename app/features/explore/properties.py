@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from datetime import datetime, time
 from functools import partial
 from itertools import pairwise
-from typing import Final, TypeVar
+from typing import Final
 
 import numpy as np
 
@@ -45,7 +45,6 @@ _GROUPING_FAMILIES: Final = {
 }
 _CYCLES: Final = {"weekday": DAYS, "hour": [f"{hour:02}:00" for hour in range(24)]}
 
-_Value = TypeVar("_Value")
 PackageReader = Callable[[Sequence[RunCode]], Mapping[RunCode, Mapping[str, str]]]
 """Returns the version of each locked package, for those versions of code that are available."""
 
@@ -144,7 +143,9 @@ def _about_cycle(
     yield from about_cycle(texts, _CYCLES[name], comparison.weights, VALUES_MAX + 1)
 
 
-def _columns(rows: Sequence[Mapping[str, _Value]]) -> Iterator[tuple[str, list[_Value | None]]]:
+def _columns[Value](
+    rows: Sequence[Mapping[str, Value]],
+) -> Iterator[tuple[str, list[Value | None]]]:
     """Yield each name whose value varies, with its value in each row."""
     pairs = Counter(pair for row in rows for pair in row.items())
     names = Counter[str]()

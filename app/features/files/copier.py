@@ -13,7 +13,7 @@ import os
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 import structlog
 
@@ -39,7 +39,7 @@ _REMEDIES: Final = {
     Area.FILES: "chronosctl repair JOB makes it again",
     Area.FOLDERS: "restore a backup, or start anew with chronosctl job folder JOB --clear",
 }
-_Download: TypeAlias = Callable[[ContentId, Path], Awaitable[bool]]
+type _Download = Callable[[ContentId, Path], Awaitable[bool]]
 """Writes content to a file, or returns False if its source lacks that content."""
 
 

@@ -34,7 +34,7 @@ async def list_stored_content(request: Request) -> Response:
     wanted = await read_message(request, CopyRequest, "body", "send a source and contents")
     store = node_of(request).dispatch.contents
     stored = (each for each in wanted.contents if each.is_valid and store.has(each))
-    return Response(msgspec.json.encode(await run_in_threadpool(list, stored)))
+    return Response(msgspec.json.encode(await run_in_threadpool(lambda: list(stored))))
 
 
 @router.post("/content")

@@ -40,7 +40,7 @@ class LostResults(LostFiles):
         lacking = {file for file in files if not self._store.has(file)}
         try:
             lost = asyncio.run(self._found_nowhere(lacking)) if lacking else set()
-        except (httpx.HTTPError, msgspec.DecodeError, ChronosError, OSError):
+        except httpx.HTTPError, msgspec.DecodeError, ChronosError, OSError:
             # Whoever does not respond may have them, so only the earlier findings are certain.
             return lacking & self._copier.gone
         self._copier.gone.difference_update(files)

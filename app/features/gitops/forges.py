@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import AsyncIterator, Mapping
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlsplit
 
 import httpx
@@ -20,8 +20,6 @@ from engine.core.errors import ChronosError
 from engine.dispatch.egress import Route
 from engine.dispatch.http.http_client import http_client
 from engine.model.connection import Connection
-
-T = TypeVar("T")
 
 TIMEOUT_S: Final = 60.0
 PAGES_MAX: Final = 20
@@ -297,7 +295,7 @@ class Forge:
         path = f"{self._repository}/issues/comments/{comment}"
         await self._request("PATCH", path, _Comment, {"body": text})
 
-    async def _pages(self, path: str, kind: type[T], **asked: Any) -> AsyncIterator[T]:
+    async def _pages[T](self, path: str, kind: type[T], **asked: Any) -> AsyncIterator[T]:
         """Yield the items of a paginated list, for as long as the server has a next page."""
         for page in range(1, PAGES_MAX + 1):
             response = await self._send("GET", path, params=asked | {"page": page})
@@ -306,10 +304,10 @@ class Forge:
             if "next" not in response.links:
                 return
 
-    async def _request(self, method: str, path: str, kind: type[T], document: Any = None) -> T:
+    async def _request[T](self, method: str, path: str, kind: type[T], document: Any = None) -> T:
         return self._read(await self._send(method, path, json=document), kind)
 
-    def _read(self, response: httpx.Response, kind: type[T]) -> T:
+    def _read[T](self, response: httpx.Response, kind: type[T]) -> T:
         try:
             return msgspec.json.decode(response.content, type=kind)
         except msgspec.DecodeError as error:

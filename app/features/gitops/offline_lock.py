@@ -58,7 +58,7 @@ def convert_lock(folder: Path, declaration: Declaration) -> str:
     try:
         _check(lock, settings["project"])
         project = _bare_project(settings)
-    except (AttributeError, LookupError, TypeError, ValueError):
+    except AttributeError, LookupError, TypeError, ValueError:
         raise NotLocked("its uv.lock or pyproject.toml has an unexpected form") from None
     with TemporaryDirectory() as name:
         shutil.copyfile(folder / "uv.lock", Path(name, "uv.lock"))

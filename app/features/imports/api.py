@@ -252,9 +252,8 @@ async def import_jobs(
         ]:
             await services.gate.resources.apply(new_secrets, **write_options)
         if new_documents:
-            created = await services.gate.jobs.create(
-                new_documents, **write_options | {"request_id": key}
-            )
+            job_options: dict[str, Any] = write_options | {"request_id": key}
+            created = await services.gate.jobs.create(new_documents, **job_options)
         items = await apply_source_changes(services, items, write_options | {"request_id": key})
     documents = [item_document(item, namespace, place, secret_documents) for item in items]
     ids = {f"{namespace}/{job.name}": job.id for job in created}

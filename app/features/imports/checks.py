@@ -106,7 +106,7 @@ async def validate_items(
         return items
     try:
         await services.gate.jobs.create(new_documents, dry_run=True, **write_options)
-    except (InvalidDocument, Refused):
+    except InvalidDocument, Refused:
         return [await _validate_item(services, item, write_options) for item in items]
     return items
 

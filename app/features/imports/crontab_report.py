@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from app.features.imports.crontab_files import Upload
 from app.features.imports.import_report import change_lines
 from app.features.imports.importers.importer import Note, SourceJob
 from app.features.imports.importers.report import DIFFERS, EQUAL, GONE, REFUSED
 
-Row: TypeAlias = dict[str, Any]
+type Row = dict[str, Any]
 IMPORTED: Final = "imported"
 NOTED: Final = "noted"
 SKIPPED: Final = "skipped"

@@ -50,5 +50,5 @@ def _converts(system: str, files: Sequence[ImportFile]) -> bool:
     try:
         items = islice(importers.get(system).read(files, options), _ITEMS_READ)
         return any(item.document for item in items)
-    except (InvalidDocument, AttributeError, LookupError, TypeError, ValueError):
+    except InvalidDocument, AttributeError, LookupError, TypeError, ValueError:
         return False  # readers expect their own format

@@ -128,5 +128,5 @@ def _instant(text: str) -> int:
     try:
         time = datetime.fromisoformat(text)
         return int(time.replace(tzinfo=time.tzinfo or UTC).astimezone(UTC).timestamp()) * SECOND_US
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0

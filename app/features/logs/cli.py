@@ -6,7 +6,7 @@ import sys
 from base64 import b64decode
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
 
 import typer
 
@@ -30,7 +30,6 @@ PAGE_LINES: Final = 10_000
 PAGE_RUNS: Final = 1_000
 WORKFLOW_METHOD: Final = "STEPS"
 _NOT_SKIPPED: Final = (*OPEN, "success", "failed", "cancelled", "unknown")
-T = TypeVar("T")
 
 
 def logs(
@@ -181,7 +180,7 @@ class _Printer:
         self._follows = follows
         self._ends_line = ends_line
 
-    def call(self, read: Callable[[], T]) -> T:
+    def call[T](self, read: Callable[[], T]) -> T:
         return wait_until(read, outage_s=FOLLOW_OUTAGE_S) if self._follows else read()
 
     def lines(

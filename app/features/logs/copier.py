@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 from urllib.parse import urlencode
 
 import msgspec
@@ -32,7 +32,6 @@ MEMBERS_POLL_S: Final = 2.0
 RECENT_US: Final = 10 * MINUTE_US
 PENDING_MAX: Final = 10_000
 """A node that is away for more logs than this fetches the others itself."""
-T = TypeVar("T")
 
 
 class PeerCopy(msgspec.Struct, frozen=True):
@@ -144,7 +143,7 @@ class LogCopier:
                 pending.cancel()
         return best[2]
 
-    async def _call(
+    async def _call[T](
         self,
         url: str,
         method: str,

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
-
 import msgspec
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -20,7 +18,6 @@ from engine.logs.store import NO_LIMIT, LogId, LogStore, Piece
 from engine.logs.uploader import BATCH_BYTES
 
 router = internal_router()
-T = TypeVar("T")
 
 
 @router.get("/logs")
@@ -65,7 +62,7 @@ async def read_piece(request: Request) -> Response:
     return _packed(await run_in_threadpool(read))
 
 
-async def _unpacked(request: Request, kind: type[T]) -> T:
+async def _unpacked[T](request: Request, kind: type[T]) -> T:
     try:
         return msgspec.msgpack.decode(await body_of(request), type=kind)
     except msgspec.DecodeError as error:

@@ -46,5 +46,5 @@ def parse_acknowledgement_token(token: str, keyring: Keyring) -> Acknowledgement
     """Decrypt the token of an acknowledgement link, or return None if it is invalid."""
     try:
         return AcknowledgementToken(*orjson.loads(keyring.open_token(token, _LABEL)))
-    except (KeyringError, ValueError):
+    except KeyringError, ValueError:
         return None

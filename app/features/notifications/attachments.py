@@ -39,7 +39,7 @@ def read_run_file(node: NodeContext, found: RunFile, bytes_max: int) -> bytes:
             return file.read(bytes_max)
     except ContentGone:
         raise FileUnavailable("it has been deleted") from None
-    except (ChronosError, OSError):
+    except ChronosError, OSError:
         raise FileUnavailable("no node could provide it in time") from None
 
 

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Sequence
 from functools import lru_cache
 from threading import Semaphore
-from typing import Final, TypeVar
+from typing import Final
 
 import structlog
 from msgspec import structs
@@ -53,8 +53,6 @@ TITLE_PREFIXES: Final = {
     NotificationReason.RESOLVED: "Resolved: ",
 }
 log = structlog.get_logger(__name__)
-
-T = TypeVar("T")
 
 
 def _facts_cache(node: NodeContext) -> Callable[[ExecutionId, Instant], RunFacts]:
@@ -403,7 +401,7 @@ def _listed(names: Sequence[str], hidden: int = 0) -> str:
     return ", ".join(names[:JOBS_SHOWN]) + (f" and {omitted} more" if omitted > 0 else "")
 
 
-def _optional(query: Callable[[], T], default: T) -> T:
+def _optional[T](query: Callable[[], T], default: T) -> T:
     """Run a history query, whose failure must not block a notification."""
     try:
         return query()

@@ -19,7 +19,7 @@ def exports_of(data: bytes) -> tuple[str, ...]:
     """
     try:
         return tuple(_exports(data))
-    except (IndexError, UnicodeDecodeError):
+    except IndexError, UnicodeDecodeError:
         return ()
 
 

@@ -69,7 +69,7 @@ class ModuleFiles:
         try:
             content = self.compiled_path(digest).with_suffix(".json").read_bytes()
             return msgspec.json.decode(content, type=ModuleDescription)
-        except (FileNotFoundError, msgspec.MsgspecError):
+        except FileNotFoundError, msgspec.MsgspecError:
             return None
 
     def hooks(self, digest: str) -> tuple[str, ...] | None:

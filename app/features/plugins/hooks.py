@@ -11,7 +11,7 @@ from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 import structlog
 from msgspec import UNSET, structs
@@ -56,8 +56,6 @@ BROKEN: Final = (
 )
 PROBLEMS_MAX: Final = 100
 
-T = TypeVar("T")
-
 
 class HookCall(NamedTuple):
     """A call of one plugin hook, with its input.
@@ -80,7 +78,7 @@ class HookResult(NamedTuple):
     error: str = ""
 
 
-HookSequence = Generator[HookCall, HookResult, T]
+type HookSequence[T] = Generator[HookCall, HookResult, T]
 
 
 class Plugins:
@@ -330,7 +328,7 @@ class Plugins:
             self._ready.add(digest)
         return digest in self._ready
 
-    def _advance(
+    def _advance[T](
         self,
         steps: HookSequence[T],
         then: Callable[[T], None],

@@ -188,7 +188,7 @@ def with_answer(
     error = verdict.error
     if error is None and verdict.status is not None and job.spec.target is None:
         error = "" if succeeded(status, job.spec.webhook.success_codes) else status_error(status)
-    fields = structs.asdict(result) | {"status_code": status}
+    fields: dict[str, Any] = structs.asdict(result) | {"status_code": status}
     if verdict.body is not None:
         whole = text_response(verdict.body, headers=result.whole.headers if result.whole else None)
         if truncated:  # later readers must not take an edited prefix for the whole response
@@ -206,7 +206,8 @@ def with_answer(
         "error": f"{error} (reported by the plugin {plugin})",
     }
     again_us = (result.retry_after_us or 0) if verdict.retry else None
-    return TargetRejection(**fields | {"retry_after_us": again_us})
+    fields["retry_after_us"] = again_us
+    return TargetRejection(**fields)
 
 
 def of_end(event: ExecutionEnded) -> Document:

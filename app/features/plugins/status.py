@@ -64,7 +64,7 @@ class PluginStatusCollector:
     async def _fetch_status(self, url: str) -> Any:
         try:
             return await call_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
-        except (httpx.HTTPError, Refused, ValueError):  # the node is down
+        except httpx.HTTPError, Refused, ValueError:  # the node is down
             return None
 
     def states(self, plugins: Sequence[Resource], nodes: Sequence[Document]) -> list[PluginState]:

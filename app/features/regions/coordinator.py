@@ -189,9 +189,10 @@ class Regions:
         resource = view.resource(key_of(REGION, "", name))
         body = resource.body if resource else {}
         fields = {field: body[field] for field in Member.__struct_fields__ if field in body}
+        fields["name"] = name
         through_us, behind = self._turns.decided_until()
         return Member(
-            **fields | {"name": name},
+            **fields,
             load=self._load(),
             through_us=through_us,
             behind=behind,

@@ -6,7 +6,7 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -28,8 +28,6 @@ CONSENSUS_TIMEOUT_S: Final = 4.0
 """Seconds that another region may take for a request that writes to its Raft log."""
 RELEASE_CHECK_S: Final = 5.0
 """Seconds between requests for a region's release, until it is known to be supported."""
-
-T = TypeVar("T")
 
 
 class RegionClient:
@@ -98,7 +96,7 @@ class RegionClient:
 
         return await self._request(region, "reports", after, ReportPage, CONSENSUS_TIMEOUT_S)
 
-    async def _request(
+    async def _request[T](
         self, region: str, operation: str, document: Any, response_type: type[T], most_s: float
     ) -> T:
         if refusal := self.refusals.get(region):

@@ -154,7 +154,7 @@ class RemoteEditApplier:
             await self._gate.jobs.create(
                 [document for _, document, _ in parsed], shared=shared, **context
             )
-        except (NotReady, OutcomeUnknown):
+        except NotReady, OutcomeUnknown:
             raise
         except Exception as error:
             if middle := len(changes) // 2:

@@ -10,7 +10,7 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from pathlib import PurePosixPath
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from msgspec import structs
@@ -61,8 +61,6 @@ from engine.model.run_view import RunView
 from engine.model.saved_query import distinct_columns, distinct_names
 from engine.model.validation.reader import one_of
 from engine.model.workflows.workflow import is_step
-
-Drawn = TypeVar("Drawn", ViewChart, ViewFigure)
 
 CATCH_UP_TIMEOUT_S: Final = 30.0
 """Seconds to wait for the export, which lags the node, as a follower lags its leader."""
@@ -175,7 +173,9 @@ class ReportGenerator:
         if time.monotonic() > self._deadline:
             raise timeout_error(self._seconds_max)
 
-    def _draw(self, view: RunView, draw: Callable[[RunSql, RunView, Period], Drawn]) -> Drawn:
+    def _draw[Drawn: (ViewChart, ViewFigure)](
+        self, view: RunView, draw: Callable[[RunSql, RunView, Period], Drawn]
+    ) -> Drawn:
         """Draw a view of the report's rows. Its SQL has the report's filters written into it."""
         self._check_deadline()
         jobs = [self._job_of_view(ref, view.namespace or None) for ref in view.jobs]

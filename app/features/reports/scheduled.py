@@ -68,7 +68,7 @@ def record_of(response: str) -> ReportRecord | None:
     """Parse a run's response as a report record, or return None if it is not one."""
     try:
         return msgspec.json.decode(response, type=ReportRecord)
-    except (msgspec.DecodeError, UnicodeError):
+    except msgspec.DecodeError, UnicodeError:
         return None
 
 

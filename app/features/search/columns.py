@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Hashable
-from typing import Generic, TypeVar
 
 import numpy as np
 
 from app.features.search.index import Flags
 
-Value = TypeVar("Value", bound=Hashable)
 
-
-class Column(Generic[Value]):
+class Column[Value: Hashable]:
     """A dictionary-encoded column with one value per row, for fast filtering."""
 
     def __init__(self) -> None:
@@ -37,4 +34,4 @@ class Column(Generic[Value]):
 
     def row_mask(self, value_mask: Flags) -> Flags:
         """Convert a mask over the distinct `values` into a mask over the rows."""
-        return np.take(value_mask, np.array(self._codes))
+        return np.asarray(np.take(value_mask, np.array(self._codes)))

@@ -14,7 +14,7 @@ from huggingface_hub import snapshot_download
 from huggingface_hub.errors import HfHubHTTPError, HFValidationError, LocalEntryNotFoundError
 from huggingface_hub.utils.tqdm import disable_progress_bars
 from numpy.typing import NDArray
-from tokenizers import Tokenizer
+from tokenizers import Padding, Tokenizer, Truncation
 
 from app.node.worker_tasks import EmbeddingRequest, Vectors
 from engine.core.errors import InvalidDocument, Problem
@@ -47,9 +47,7 @@ class TextEncoder:
     """A text encoder that averages the token embeddings of an ONNX model."""
 
     def __init__(self, tokenizer: Path, network: Path):
-        self._tokenizer = Tokenizer.from_file(str(tokenizer))
-        self._tokenizer.enable_truncation(TOKENS_MAX)
-        self._tokenizer.enable_padding()
+        self._tokenizer = Tokenizer.from_file(tokenizer).compile()
         options = onnxruntime.SessionOptions()
         options.intra_op_num_threads = options.inter_op_num_threads = 1
         self._session = onnxruntime.InferenceSession(
@@ -59,7 +57,9 @@ class TextEncoder:
 
     def embed(self, texts: list[str]) -> NDArray[np.float32]:
         """Return a matrix with one normalized embedding per text."""
-        read = self._tokenizer.encode_batch(texts)
+        read = self._tokenizer.encode_batch(
+            texts, padding=Padding(), truncation=Truncation(TOKENS_MAX)
+        )
         mask = np.array([encoding.attention_mask for encoding in read], np.int64)
         inputs = {
             "input_ids": np.array([encoding.ids for encoding in read], np.int64),

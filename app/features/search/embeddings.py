@@ -144,7 +144,7 @@ class EmbeddingStore:
         try:
             with file.open("rb") as stream, np.load(stream) as archive:
                 keys, vectors = archive["keys"].tobytes(), archive["vectors"]
-        except (OSError, ValueError, KeyError, EOFError, BadZipFile):
+        except OSError, ValueError, KeyError, EOFError, BadZipFile:
             return
         offsets = range(0, len(keys), KEY_BYTES)
         self._saved_vectors = {

@@ -34,7 +34,7 @@ async def run_local_request(
     path, actor = node.data_dir / name, f"operator of {node.id}"
     try:
         wanted = json.loads(path.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise Refused("FORBIDDEN", "run this command on the node's machine, as its user") from None
     with path.open("a", encoding="ascii") as file:
         if "user" in wanted:

@@ -49,7 +49,7 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
         try:
             data = urlsafe_b64decode(text.strip().partition(".")[2] + "==")
             return msgspec.msgpack.decode(data, type=cls)
-        except (ValueError, msgspec.DecodeError):
+        except ValueError, msgspec.DecodeError:
             raise SetupError(
                 "this is not a complete join token; copy all of it, or create one with "
                 "chronosctl cluster token create"

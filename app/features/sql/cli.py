@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from http import HTTPStatus
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
@@ -37,7 +37,6 @@ app = typer.Typer(
 )
 
 COLUMNS: Final = ("name", "version", "title", "owner", "description")
-T = TypeVar("T")
 INTERRUPTED: Final = 130
 
 Name = Annotated[
@@ -277,7 +276,7 @@ def _parse_value(text: str) -> Any:
     return {"true": True, "false": False}.get(text, text)
 
 
-def _cancellable(client: ApiClient, run_query: Callable[[str], T]) -> T:
+def _cancellable[T](client: ApiClient, run_query: Callable[[str], T]) -> T:
     """Run a query so that Ctrl+C cancels it on the node, instead of only ending the wait."""
     key = new_query_id()
     try:

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
-from typing import Final, TypeVar
+from typing import Final
 
 from starlette.concurrency import run_in_threadpool
 from starlette.types import Receive, Scope, Send
@@ -19,8 +19,6 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.history.sandbox.interface import SqlStream
 
-T = TypeVar("T")
-
 NOTICE_HEADER: Final = "X-Chronos-Notice"
 UNFINISHED_RECORD: Final = {
     "text/csv": b'"',
@@ -32,7 +30,7 @@ Without it, the saved part of such a file would be valid. A Parquet file lacks i
 """
 
 
-async def run_in_own_thread(query: Callable[[], T]) -> T:
+async def run_in_own_thread[T](query: Callable[[], T]) -> T:
     """Run a call that may wait for a SQL worker, without taking one of the API's shared threads.
 
     Otherwise, the waiting queries of one team would hold up the requests of all others.

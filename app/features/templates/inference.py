@@ -8,13 +8,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 from urllib.parse import parse_qsl, unquote
 
 from engine.model.templates.template import Template
 from engine.model.templates.template_rendering import PLACEHOLDER, as_text, is_form, job_form
 
-Path: TypeAlias = tuple[str, ...]
+type Path = tuple[str, ...]
 
 
 def infer_values(template: Template, document: Mapping[str, Any]) -> dict[str, str]:

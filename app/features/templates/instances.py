@@ -45,7 +45,7 @@ def job_from_template(
     enabled: bool | None = None,
 ) -> Document:
     """Fill a template with validated values, and return the job tagged with its origin."""
-    document = render_template(template, values) | {"namespace": namespace}
+    document: Document = render_template(template, values) | {"namespace": namespace}
     if name:
         document["name"] = name
     if enabled is not None:

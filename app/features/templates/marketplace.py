@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 from app.features.templates.everyday_words import everyday_words
 from app.formats.definitions import read_yaml
@@ -109,7 +109,7 @@ def _read_published(published: PublishedTemplate) -> Template | None:
         (document,) = read_yaml(published.text, is_kept=True)
         # A stored version stays readable even if it names a library that does not exist.
         return parse_template(convert_texts(document, _with_libraries))
-    except (InvalidDocument, ValueError):
+    except InvalidDocument, ValueError:
         return None
 
 
@@ -126,7 +126,7 @@ def catalogue(published: Iterable[Sequence[PublishedTemplate]]) -> list[CatalogE
     return shelves
 
 
-Index: TypeAlias = Mapping[tuple[str, str], CatalogEntry]
+type Index = Mapping[tuple[str, str], CatalogEntry]
 """Templates indexed by namespace and `category/name`."""
 
 

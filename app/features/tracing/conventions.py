@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
 from engine.model.credentials.redaction import redacted_body, redacted_url
@@ -19,7 +19,7 @@ INTERNAL, CLIENT, PRODUCER = 1, 3, 4
 """OTLP's numbers for the span kinds."""
 STATEMENT_MAX: Final = 2_000
 
-Attributes: TypeAlias = dict[str, str | int | float]
+type Attributes = dict[str, str | int | float]
 
 
 class SpanDescription(NamedTuple):

@@ -127,5 +127,5 @@ def _fill_link_template(link: str, url: str, project: str) -> str:
 def _project(key: str) -> str:
     try:
         return str(json.loads(key).get("project_id", ""))
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         return ""

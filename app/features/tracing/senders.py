@@ -189,7 +189,8 @@ class ServiceAccountToken:
                 "exp": self._until_s,
             }
             named = {"kid": account.get("private_key_id", "")}
-            self._text = jwt.encode(claims, account["private_key"], "RS256", headers=named)
+            key = jwt.Key.load(account["private_key"], "RS256")
+            self._text = jwt.encode(claims, key, "RS256", headers=named)
         return self._text
 
 

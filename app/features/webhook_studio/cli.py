@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final, Literal, TypeVar, cast
+from typing import TYPE_CHECKING, Annotated, Final, Literal, cast
 
 import httpx
 import typer
@@ -44,7 +44,6 @@ LATEST: Final = "latest"
 CURSORS_FILE: Final = "listened.json"
 WAIT: Final = "20s"
 RETRY_DELAY_S: Final = 1.0
-T = TypeVar("T")
 HOP_HEADERS: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
 Bin = Annotated[
     str,
@@ -401,7 +400,7 @@ def listen(
                     _save_cursor(cursor_key, cursor)
 
 
-def _retry(call: Callable[[], T]) -> T:
+def _retry[T](call: Callable[[], T]) -> T:
     """Repeat a call while the node is unavailable, for example because it restarts."""
     outages: list[Exception] = []
 
@@ -458,7 +457,7 @@ def _load_cursors() -> dict[str, dict[str, str]]:
     """Load the ID of the last forwarded capture, for each request bin and node."""
     try:
         cursors = json.loads((user_config_dir() / CURSORS_FILE).read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return cursors if isinstance(cursors, dict) else {}
 

@@ -61,7 +61,7 @@ def _parse_body(body: bytes, *, revealed: bool) -> Any:
     visible_text = text if revealed else redacted_body(text)
     try:
         return _index_lists(json.loads(visible_text))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return (
             dict(enumerate(visible_text.splitlines(), 1)) if "\n" in visible_text else visible_text
         )

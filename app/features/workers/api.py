@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import islice
-from typing import Annotated, Final, TypeVar
+from typing import Annotated, Final
 
 import msgspec
 from fastapi import Query
@@ -54,7 +54,6 @@ from engine.state.workers import runs_by_worker
 router = ApiRouter(prefix="/api/v1/workers", needs="worker:run", tags=["workers"])
 
 RUNS_SHOWN: Final = 20
-T = TypeVar("T")
 
 
 @router.get("", responses=errors(400))
@@ -227,7 +226,7 @@ async def dismiss_worker(
     return answer({"name": name})
 
 
-async def _read(request: Request, kind: type[T]) -> T:
+async def _read[T](request: Request, kind: type[T]) -> T:
     try:
         return msgspec.json.decode(await body_of(request), type=kind)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:

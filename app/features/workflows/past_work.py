@@ -235,6 +235,6 @@ def outdated_steps(graph: Graph, steps: list[PastStep], reused: Collection[str])
 def _as_json(output: str) -> str:
     try:
         msgspec.json.decode(output)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return msgspec.json.encode(output or None).decode()
     return output

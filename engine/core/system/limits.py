@@ -35,7 +35,7 @@ def raise_open_file_limit(wanted: int) -> int:
     while limit > soft:
         try:
             resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
-        except (OSError, ValueError):  # macOS reports no hard limit, but has one
+        except OSError, ValueError:  # macOS reports no hard limit, but has one
             limit //= 2
         else:
             return limit

@@ -44,7 +44,7 @@ def processes() -> dict[int, Stat]:
         if name.isdecimal():
             try:
                 stats[int(name)] = _read_proc(int(name))
-            except (OSError, ValueError):  # it has exited
+            except OSError, ValueError:  # it has exited
                 continue
     return stats
 
@@ -59,7 +59,7 @@ def start_time(pid: int) -> bytes:
     """Return a process's `Stat.started`. It is empty if the process or `/proc` does not exist."""
     try:
         return _read_proc(pid).started
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return b""
 
 
@@ -107,7 +107,7 @@ def send(targets: dict[int, Stat], number: int) -> bool:
     for pid, stat in targets.items():
         try:
             _signal_process(pid, stat, number)
-        except (FileNotFoundError, ProcessLookupError, ValueError):
+        except FileNotFoundError, ProcessLookupError, ValueError:
             continue
         except OSError:
             is_permitted = False

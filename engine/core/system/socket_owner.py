@@ -57,7 +57,7 @@ def peer_uid(connection: socket.socket) -> int | None:
             entry = search(peer, local)
         # This fails after a reset, when another user's new connection may have reused the port.
         connection.getpeername()
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return None
     # A closed socket has no inode and reports uid 0. If no connection matches, sock_diag returns
     # a listener on the peer's port instead.

@@ -65,7 +65,7 @@ class Cgroup:
         """The group's peak memory use in bytes, or 0 if the kernel does not report it."""
         try:
             return int((self._path / "memory.peak").read_text())
-        except (OSError, ValueError):  # kernels before 5.19
+        except OSError, ValueError:  # kernels before 5.19
             return 0
 
     def close(self) -> None:

@@ -18,7 +18,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 from weakref import WeakValueDictionary
 
 from engine.core.errors import NotReady
@@ -42,7 +42,7 @@ _NETWORK_VARIABLES: Final = (
 )
 """The variables of Chronos's own process with which the installer reaches the packages."""
 
-RunInstaller: TypeAlias = Callable[[Command, Sequence[Mount]], Awaitable[Ran]]
+type RunInstaller = Callable[[Command, Sequence[Mount]], Awaitable[Ran]]
 
 
 class InstallationFailed(Exception):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
@@ -27,7 +27,7 @@ from engine.model.workflows.workflow import workflow_id
 if TYPE_CHECKING:
     from engine.logs.writer import LogWriter
 
-LeaseEnd: TypeAlias = Callable[[], float]
+type LeaseEnd = Callable[[], float]
 """Returns the value of `time.monotonic()` until which a command may run."""
 DEFAULT_VARIABLES: Final = {"PYTHONUNBUFFERED": "1"}
 """The variables that a job can replace. Python would otherwise hold back what it prints to a pipe,
@@ -228,7 +228,7 @@ class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
     lock_file: str = ""
 
 
-RunOrder: TypeAlias = Callable[[Order, "LogWriter", LeaseEnd], Awaitable[Ran]]
+type RunOrder = Callable[[Order, "LogWriter", LeaseEnd], Awaitable[Ran]]
 """A function that runs a command order, and terminates the command if it is cancelled.
 
 It writes the command's output to the log, and closes that. The caller records the result before it

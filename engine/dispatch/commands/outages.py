@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable
-from typing import Final, TypeVar
+from typing import Final
 
 from engine.core.errors import NotReady
 
@@ -16,10 +16,8 @@ WAIT_S_MAX: Final = 3600.0
 """After this long, the cause is more likely a wrong setting than an outage."""
 FIRST_DELAY_S, DELAY_S_MAX = 0.5, 30.0
 
-T = TypeVar("T")
 
-
-async def despite_outages(
+async def despite_outages[T](
     call: Callable[[], Awaitable[T]], deadline_s: float, notice: Callable[[str], None]
 ) -> T:
     """Return the result of a call, which is repeated while it raises `NotReady`.

@@ -11,7 +11,7 @@ import shutil
 import signal
 import socket
 from collections.abc import Callable
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from engine.core.system.descriptors import send_descriptors
 from engine.core.system.files import anonymous_file
@@ -297,7 +297,7 @@ class Process:
         return start_time(self.id) in (b"", self._shim_started)
 
 
-StartProcess: TypeAlias = Callable[[Launch], Process]
+type StartProcess = Callable[[Launch], Process]
 
 
 def _confirm(control: socket.socket) -> None:

@@ -253,8 +253,7 @@ class _Attempt:
         except asyncio.CancelledError:
             try:
                 process.terminate()
-                # Before Python 3.11.3, timeouts do not work in a task that is being cancelled.
-                await asyncio.create_task((box or process).wait())
+                await (box or process).wait()
                 output.final_text()  # logs the last output of its cleanup
             finally:
                 for transport in transports:

@@ -8,7 +8,7 @@ import stat
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -24,9 +24,9 @@ from engine.files.folder_layers import Entry, Kind, Layer, Merged, read_state
 from engine.files.store import SaveContent
 from engine.model.runs.working_folder import Commits
 
-Fetch: TypeAlias = Callable[[str, Path], Awaitable[None]]
+type Fetch = Callable[[str, Path], Awaitable[None]]
 """Writes the content with some hash to a path."""
-Stamp: TypeAlias = tuple[int, int, int, int]
+type Stamp = tuple[int, int, int, int]
 """The inode, size and two times of a file, of which any change alters at least one."""
 _READ_FLAGS: Final = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK
 

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
-from typing import Final, NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import Final, NamedTuple, Protocol
 
 from msgspec import structs
 
@@ -41,8 +41,7 @@ _NOTES: Final = "notes"
 _NO_FOLDER: Final = "/dev/null/files"
 """Makes every write fail. With an empty variable, a script would write to the root directory."""
 
-T = TypeVar("T")
-Installer: TypeAlias = Callable[[Order, Command, Sequence[Mount]], Awaitable[Ran]]
+type Installer = Callable[[Order, Command, Sequence[Mount]], Awaitable[Ran]]
 
 
 class ContentSource(Protocol):
@@ -151,7 +150,7 @@ class Workspace:
                 log.notice("[installing the job's packages, which later runs reuse]")
             return await install(remaining(), installer, mounts)
 
-        def patiently(call: Callable[[], Awaitable[T]]) -> Awaitable[T]:
+        def patiently[T](call: Callable[[], Awaitable[T]]) -> Awaitable[T]:
             return despite_outages(call, deadline_s, log.notice)
 
         if order.upstream is not None:

@@ -170,7 +170,8 @@ def _assertion(key_file: str, token_claims: Mapping[str, str], now_s: int) -> tu
             **token_claims,
         }
         named = {"kid": key.get("private_key_id", "")}
-        return url, jwt.encode(claims, key["private_key"], "RS256", headers=named)
+        private_key = jwt.Key.load(key["private_key"], "RS256")
+        return url, jwt.encode(claims, private_key, "RS256", headers=named)
     except (msgspec.DecodeError, KeyError, TypeError, ValueError, jwt.PyJWTError) as error:
         # Omit the error's message, which may quote the key.
         reason = "the connection's password is not a JSON key for a service account"
@@ -233,5 +234,5 @@ def _parse_token_response(url: str, status: int, body: bytes) -> Token:
 def _seconds(value: Any) -> float:
     try:  # some servers send it as a string
         return max(0.0, float(value))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return DEFAULT_TOKEN_LIFETIME_S

@@ -46,7 +46,9 @@ def shared_context(server: Connection, ca_file: Path | None, sslmode: str = "") 
         "", ca=server.ca, certificate=server.certificate, private_key=server.private_key
     )
     with _context_lock:
-        return _cached_context(identity, ca_file, sslmode, _trust_store(ca_file).text())
+        pem = _trust_store(ca_file).text()
+        # Only a lease would make a connection unhashable.
+        return _cached_context(identity, ca_file, sslmode, pem)  # type: ignore[arg-type]
 
 
 @lru_cache(maxsize=64)

@@ -6,7 +6,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator
 from heapq import heappop, heappush
 from itertools import count
-from typing import Final, TypeAlias
+from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
 from engine.model.runs.execution import Execution
@@ -15,7 +15,7 @@ from engine.state.view import View
 SAMPLE_MAX: Final = 2_000
 """The most runs that a round takes from the overdue ones, one queue, or the rotation."""
 
-_Entry: TypeAlias = tuple[int, ExecutionId]
+type _Entry = tuple[int, ExecutionId]
 """A run's position in order of age, and its ID."""
 
 

@@ -115,7 +115,7 @@ def _json(body: str) -> msgspec.Raw | None:
     """Return a body as raw JSON, or None if it is not JSON or is nested too deeply."""
     try:
         return _raw(body) if body else None
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return None
 
 

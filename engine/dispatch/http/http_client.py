@@ -62,7 +62,7 @@ class _RoutedTransport(httpx.AsyncBaseTransport):
         if proxy not in self._pools:
             try:
                 self._pools[proxy] = self._pool(proxy)
-            except (ImportError, ValueError):  # httpx needs another package for SOCKS
+            except ImportError, ValueError:  # httpx needs another package for SOCKS
                 reason = f"{host} cannot be called through this type of proxy; use an HTTP proxy"
                 raise httpx.ConnectError(
                     f"{reason}, or add the host to dispatcher.http.no_proxy", request=request

@@ -53,7 +53,7 @@ def operation_state(body: bytes, notes: ResponseMetadata) -> tuple[OperationStat
         return OperationState.ABSENT, ""
     try:
         states = list(_states(msgspec.json.decode(text)))
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return OperationState.UNREADABLE, ""
     if not states:
         return OperationState.ABSENT, ""

@@ -115,7 +115,7 @@ def decode_body(body: bytes, charset: str) -> str:
             text = body.decode(charset, "replace")
             return text.encode("utf-8", "replace").decode()  # remove lone surrogates
         # an unknown codec, or one that cannot recover from errors
-        except (LookupError, ValueError):
+        except LookupError, ValueError:
             pass
     return body.removeprefix(codecs.BOM_UTF8).decode(UTF_8, "replace")
 
@@ -188,6 +188,6 @@ def retry_after_wait_us(notes: ResponseMetadata, now_us: Instant) -> int:
 def _instant(text: str) -> Instant | None:
     try:
         moment = parsedate_to_datetime(text)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return None
     return from_datetime(moment if moment.tzinfo else moment.replace(tzinfo=UTC))

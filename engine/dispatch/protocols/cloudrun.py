@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import suppress
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from urllib.parse import quote
 
 import httpx
@@ -53,7 +53,7 @@ SUCCEEDED, FAILED = "CONDITION_SUCCEEDED", "CONDITION_FAILED"
 CANCELLED_REASONS: Final = ("CANCELLING", "CANCELLED", "DELETED")
 """Reasons that mark an execution as stopped. CANCELLING may last a few seconds."""
 
-Json: TypeAlias = Mapping[str, Any]
+type Json = Mapping[str, Any]
 _encode = msgspec.json.Encoder().encode
 
 

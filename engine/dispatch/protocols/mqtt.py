@@ -221,7 +221,7 @@ def _reason_name(kind: int, reason: int) -> str:
     """Return the standard name of an MQTT reason code."""
     try:
         return ReasonCode(kind, identifier=reason).getName()
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return f"reason {reason}"
 
 

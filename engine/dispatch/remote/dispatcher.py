@@ -13,7 +13,7 @@ from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
 from engine.core.containment import contained
-from engine.dispatch.carrier import K, PooledDispatcher
+from engine.dispatch.carrier import PooledClient, PooledDispatcher
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.remote.reconciler import Reconciler
@@ -33,7 +33,7 @@ PREDECESSOR_S: Final = 10.0
 LEAVE_S: Final = 3.0
 
 
-class RemoteDispatcher(PooledDispatcher[K]):
+class RemoteDispatcher[K: PooledClient](PooledDispatcher[K]):
     """Runs a `Reconciler` for each attempt."""
 
     EXPIRES = False

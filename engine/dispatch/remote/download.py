@@ -44,7 +44,7 @@ class Download(NamedTuple):
 
 
 async def store_results(
-    archive: AsyncGenerator[bytes, None],
+    archive: AsyncGenerator[bytes],
     secrets: Sequence[str],
     save: SaveContent,
     folder: ArchivedFolder | None = None,

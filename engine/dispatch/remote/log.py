@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing
 from datetime import datetime
 from functools import lru_cache
-from typing import Final, TypeAlias
+from typing import Final
 
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutBuffer
@@ -21,9 +21,9 @@ SILENCE_S: Final = 30.0
 """How long a log stream may be silent before it is reopened, in case its connection is dead."""
 _TIMESTAMP: Final = re.compile(rb"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d) ")
 
-Timestamp: TypeAlias = tuple[int, bytes]
+type Timestamp = tuple[int, bytes]
 """Unix seconds, and nine decimal places."""
-Entries: TypeAlias = list[tuple[Timestamp | None, bytes, Stream]]
+type Entries = list[tuple[Timestamp | None, bytes, Stream]]
 """Pieces of a log. One without a timestamp continues the piece before it."""
 
 
@@ -68,7 +68,7 @@ class RemoteLog:
         """Whether the open stream has yet to reach the newest timestamp."""
         self.has_gap = False
 
-    async def read(self, open_log: Callable[[int], AsyncGenerator[Entries, None]]) -> None:
+    async def read(self, open_log: Callable[[int], AsyncGenerator[Entries]]) -> None:
         """Read on from the last position. `open_log` takes the Unix time to start at, or 0."""
         async with self._lock:
             # Standard output and standard error are stamped separately, so order is not strict.
@@ -94,7 +94,7 @@ class RemoteLog:
         if self.captured:
             self.captured.add(data)
 
-    async def is_rotated(self, whole: AsyncGenerator[Entries, None]) -> bool:
+    async def is_rotated(self, whole: AsyncGenerator[Entries]) -> bool:
         """Return whether a stream of the whole log no longer begins as the log once did."""
         async with aclosing(whole):
             async for entries in whole:

@@ -19,7 +19,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import datetime
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec import structs
 
@@ -58,8 +58,6 @@ RETRY_DELAY_S_MAX: Final = 5.0
 CHECK_INTERVAL_S, CHECK_INTERVAL_S_MAX = 1.0, 15.0
 CHECK_INTERVAL_RATIO: Final = 0.1
 """The interval between checks, as a fraction of the time already spent waiting."""
-
-T = TypeVar("T")
 
 
 class Reconciler:
@@ -282,7 +280,7 @@ class Reconciler:
             await wait_for_event(changed, min(interval_s, CHECK_INTERVAL_S_MAX))
             changed.clear()
 
-    async def _retry(self, call: Callable[[], Awaitable[T]]) -> T:
+    async def _retry[T](self, call: Callable[[], Awaitable[T]]) -> T:
         """Return a call's result, repeating it while the server is unreachable or throttles."""
         delay_s, responded_s = RETRY_DELAY_S, self._loop.time()
         refused_s = math.inf

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import httpx
 
@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from engine.dispatch.remote.workspace import RemoteWorkspace
 
 RETRY_DELAY_S: Final = 0.5
-
-T = TypeVar("T")
 
 
 class Unreachable(ConnectionError):
@@ -143,7 +141,7 @@ class RemoteWork(ABC):
                 if found and actual[name] != written[name]:
                     yield actual[name].removeprefix(before).removesuffix(after)
 
-    async def send_start(self, request: Coroutine[Any, Any, T]) -> T:
+    async def send_start[T](self, request: Coroutine[Any, Any, T]) -> T:
         """Send the request that starts the work. It continues if the caller is cancelled."""
         if not self._may_send():
             request.close()
@@ -152,7 +150,7 @@ class RemoteWork(ABC):
         self._starting = starting = asyncio.create_task(request)
         try:
             return await asyncio.shield(starting)
-        except (Unreachable, Throttled, NotSent, Refusal):
+        except Unreachable, Throttled, NotSent, Refusal:
             self.may_exist = existed
             raise
 

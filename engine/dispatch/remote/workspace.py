@@ -174,7 +174,7 @@ class RemoteWorkspace:
 
     # ---- after the command -----------------------------------------------------------------------
 
-    async def store(self, archive: AsyncGenerator[bytes, None], secrets: Sequence[str]) -> None:
+    async def store(self, archive: AsyncGenerator[bytes], secrets: Sequence[str]) -> None:
         """Store the archive of the results on the nodes, and set `results`."""
         if self._keeps_folder:
             results = await self._read_with_folder(archive, secrets)
@@ -183,7 +183,7 @@ class RemoteWorkspace:
         self.results = await self._published(results)
 
     async def _read_with_folder(
-        self, archive: AsyncGenerator[bytes, None], secrets: Sequence[str]
+        self, archive: AsyncGenerator[bytes], secrets: Sequence[str]
     ) -> Results:
         save = partial(self._files.save, self._order, Area.FOLDERS)
         try:
@@ -201,7 +201,7 @@ class RemoteWorkspace:
 
     async def _read(
         self,
-        archive: AsyncGenerator[bytes, None],
+        archive: AsyncGenerator[bytes],
         secrets: Sequence[str],
         folder: ArchivedFolder | None,
     ) -> Results:
@@ -244,7 +244,7 @@ class RemoteWorkspace:
         """Set `results` to those that an earlier leader has stored."""
         try:
             text = await self._files.unseal(receipt, work_name)
-        except (ChronosError, ValueError):
+        except ChronosError, ValueError:
             raise Refusal("the pod has ended without a valid record of them") from None
         self.results = await self._published(msgspec.json.decode(text, type=Results))
 

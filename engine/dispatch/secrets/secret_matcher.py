@@ -10,14 +10,14 @@ from __future__ import annotations
 import re
 from base64 import b64encode, urlsafe_b64encode
 from collections.abc import Iterable, Iterator
-from typing import Final, TypeAlias
+from typing import Final
 from urllib.parse import unquote
 
 from engine.core.ranges import merge_spans
 from engine.dispatch.secrets.text_views import TextView
 from engine.model.credentials.redaction import redacted_body, redacted_url
 
-Span: TypeAlias = tuple[int, int]
+type Span = tuple[int, int]
 
 DEPTH: Final = 3
 """Number of nested layers of escapes that are decoded when searching for secrets."""

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from functools import lru_cache
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
 import msgspec
@@ -75,7 +75,6 @@ never blocks. It raises `Unsendable` if a namespace may not use the node's ident
 `SecretPending` while the credentials are being fetched.
 """
 
-T = TypeVar("T")
 
 _NO_SERVER_REASON: Final = "a job that does not call a known server could send it anywhere"
 
@@ -289,7 +288,7 @@ def resolve_vault_credentials(server: Connection, name: str, open_secret: OpenSe
     return opened._replace(vaulted=tuple(values.items()))
 
 
-async def await_secrets(open_one: Callable[[], T]) -> T:
+async def await_secrets[T](open_one: Callable[[], T]) -> T:
     """Call a function that reads secrets, retrying until none is still being fetched.
 
     Return its result. Its other exceptions propagate.
@@ -340,7 +339,7 @@ def _secrets_of_job(spec: JobSpec, open_secret: OpenSecret) -> dict[str, Secret]
     return secrets
 
 
-def _open_all(names: Iterable[str], open_one: Callable[[str], T]) -> dict[str, T]:
+def _open_all[T](names: Iterable[str], open_one: Callable[[str], T]) -> dict[str, T]:
     try:
         return {name: open_one(name) for name in names}
     except ChronosError as error:

@@ -11,7 +11,7 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import structlog
 
@@ -45,7 +45,6 @@ some.
 CLOSE_S: Final = 2.0
 
 Key = tuple[VaultAccess, str]
-T = TypeVar("T")
 
 
 class _OpenProvider(NamedTuple):
@@ -125,7 +124,7 @@ class Vaults:
             if parse_vault_reference(name):
                 try:
                     self.open(name)
-                except (SecretPending, ChronosError):
+                except SecretPending, ChronosError:
                     continue  # the attempt that needs it will get the error
 
     def report_rejection(self, sent: Mapping[str, str]) -> bool:
@@ -234,7 +233,7 @@ class Vaults:
         _, error = await self._call_provider(vault.name, vault.access, CHECK_TIMEOUT_S, look)
         return str(error or "").removeprefix(f"the vault {vault.name}: ")
 
-    async def _call_provider(
+    async def _call_provider[T](
         self,
         vault: str,
         access: VaultAccess,

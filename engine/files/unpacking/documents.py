@@ -77,7 +77,7 @@ def _column_text(column: Any) -> bytes:
         return b""  # their digits could only match by accident
     try:
         return _lines(*column.drop_null().to_pylist())
-    except (OverflowError, ValueError, NotImplementedError):
+    except OverflowError, ValueError, NotImplementedError:
         # Python cannot hold some values, such as an infinite date or invalid UTF-8.
         # The texts beside them are in the column's decompressed buffers.
         return b"\n".join(buffer.to_pybytes() for buffer in column.buffers() if buffer)

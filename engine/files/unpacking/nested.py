@@ -8,22 +8,17 @@ import errno
 import gzip
 import io
 import lzma
-import sys
 import tarfile
 import tempfile
 import zipfile
 from collections.abc import Callable, Iterator
+from compression import zstd
 from contextlib import contextmanager
 from typing import IO, Any, Final
 
 from engine.files.unpacking.documents import pdf_attachments, pdf_texts, table_texts
 from engine.files.unpacking.duckdb_tables import database_texts
 from engine.files.unpacking.signatures import HEAD_BYTES, Format, Unsearchable, format_of
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 DEPTH_MAX: Final = 8
 CHUNK_BYTES: Final = 1 << 20

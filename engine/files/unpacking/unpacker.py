@@ -36,7 +36,7 @@ class Unpacker:
     def __init__(self) -> None:
         self._process: _Process | None = None
 
-    def unpack(self, file: IO[bytes]) -> Generator[bytes, None, None]:
+    def unpack(self, file: IO[bytes]) -> Generator[bytes]:
         """Yield the content that a file on disk hides, at any depth, with text as UTF-8.
 
         Raises:
@@ -93,7 +93,7 @@ class _Process:
     def receive(self) -> bytes:
         try:
             return self._messages.recv_bytes(1 + MESSAGE_BYTES_MAX)
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self._messages.close()
             self._socket.close()
             ending_signal = -self._popen.wait()

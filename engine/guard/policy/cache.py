@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from typing import TypeVar
 
 from pydantic import ValidationError
 
@@ -14,8 +13,6 @@ from engine.model.kinds import Spec
 from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import PolicySpec
 from engine.model.resource import CONNECTION, Resource
-
-S = TypeVar("S", bound=Spec)
 
 
 class PolicyCache:
@@ -68,7 +65,9 @@ def _compile_policies(
     )
 
 
-def readable_specs(kind: type[S], resources: Iterable[Resource]) -> Iterator[tuple[Resource, S]]:
+def readable_specs[S: Spec](
+    kind: type[S], resources: Iterable[Resource]
+) -> Iterator[tuple[Resource, S]]:
     """Yield resources with their parsed specs, skipping those this release cannot parse."""
     for resource in resources:
         with suppress(ValidationError):

@@ -342,7 +342,7 @@ def _erased(text: str, column: Column, eraser: Eraser) -> str:
     try:
         value = msgspec.json.decode(text)
         erased = eraser.erase(value, field)
-    except (msgspec.DecodeError, RecursionError):  # external data that is nested too deeply
+    except msgspec.DecodeError, RecursionError:  # external data that is nested too deeply
         return text
     return text if erased is value else msgspec.json.encode(erased).decode()
 

@@ -81,7 +81,7 @@ def read_manifest(export_dir: Path, table: str) -> list[ExportedFile] | None:
         return msgspec.json.decode(
             manifest_path(export_dir, table).read_bytes(), type=list[ExportedFile]
         )
-    except (FileNotFoundError, msgspec.DecodeError):
+    except FileNotFoundError, msgspec.DecodeError:
         return None
 
 

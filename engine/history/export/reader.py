@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import duckdb
 
@@ -23,7 +23,6 @@ FAILURES_MAX: Final = 20_000
 TABLES: Final = ("executions", "injections")
 """The exported tables that the reader opens, in the reverse of their export order."""
 TRIES: Final = 3
-T = TypeVar("T")
 
 
 class FailureRow(NamedTuple):
@@ -41,7 +40,7 @@ class FailureRow(NamedTuple):
     has_only_status: bool = False
 
 
-Rows: TypeAlias = list[tuple[Any, ...]]
+type Rows = list[tuple[Any, ...]]
 
 
 class SegmentReader:
@@ -119,7 +118,7 @@ class SegmentReader:
         rows = self._query(lambda db: db.execute(sql("failures"), values).fetchall())
         return [FailureRow(*row) for row in rows]
 
-    def _query(self, question: Callable[[duckdb.DuckDBPyConnection], T]) -> T:
+    def _query[T](self, question: Callable[[duckdb.DuckDBPyConnection], T]) -> T:
         """Run a query on the exported Parquet files, retrying if a merge removes some."""
         for _ in range(TRIES - 1):
             with contextlib.suppress(duckdb.IOException), self._open() as db:

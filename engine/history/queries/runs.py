@@ -283,7 +283,9 @@ def _request(
         overrides = {name: change[name] for name in HTTP_LIKE_OPTIONS if name in change}
         options = target[kind] | overrides | change.get("options", {})
         return public_request_from_options(kind, url, method, options)
-    request = {"headers": {}, "body": ""} | (orjson.loads(webhook) if webhook else {}) | change
+    request: Document = (
+        {"headers": {}, "body": ""} | (orjson.loads(webhook) if webhook else {}) | change
+    )
     # Redact again on reading, because rows from earlier builds have unredacted URLs and headers.
     return request_document(url, method, request["headers"], request["body"])
 

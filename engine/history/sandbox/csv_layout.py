@@ -159,7 +159,7 @@ def _first_lines(files: QueryFiles, name: str) -> tuple[str, list[str]]:
     with files.open(name) as file:
         try:
             head = (gzip.GzipFile(fileobj=file) if name.endswith(".gz") else file).read(HEAD_BYTES)
-        except (gzip.BadGzipFile, EOFError):
+        except gzip.BadGzipFile, EOFError:
             raise UnreadableTable("it is not a complete gzip file") from None
     encoding = "utf-16" if head.startswith(codecs.BOM_UTF16_LE) else "utf-8"
     try:

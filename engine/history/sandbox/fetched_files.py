@@ -6,13 +6,10 @@ A query therefore downloads only the days that it reads, and they need not all f
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
 from engine.core.errors import InvalidDocument
 from engine.history.sandbox.interface import QueryContext
 from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, FileSeries
-
-T = TypeVar("T")
 
 
 class FetchedFiles:
@@ -34,7 +31,7 @@ class FetchedFiles:
             self._fetched.add(path)
         return problem
 
-    def repeat_if_late(self, run: Callable[[], T]) -> T:
+    def repeat_if_late[T](self, run: Callable[[], T]) -> T:
         """Run a query, and run it again while downloads are what uses up its time."""
         while True:
             fetched_before = len(self._fetched)

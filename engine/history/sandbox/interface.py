@@ -103,7 +103,7 @@ class SqlStream:
     """
 
     def __init__(
-        self, chunks: Generator[bytes, None, None], as_of_us: Instant, cancel: Callable[[], None]
+        self, chunks: Generator[bytes], as_of_us: Instant, cancel: Callable[[], None]
     ) -> None:
         self.as_of_us = as_of_us
         self.cancel = cancel

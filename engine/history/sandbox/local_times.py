@@ -49,6 +49,6 @@ def local_columns(
         before, after = (
             cursor.execute(f"DESCRIBE\n{sql}", values).fetchall() for sql in (query.sql, copy)
         )
-    except (duckdb.Error, RecursionError):  # an error of the query itself is reported when it runs
+    except duckdb.Error, RecursionError:  # an error of the query itself is reported when it runs
         return ()
     return {i for i, (old, new) in enumerate(zip(before, after, strict=False)) if old[1] != new[1]}

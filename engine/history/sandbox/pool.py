@@ -227,7 +227,7 @@ class SqlSandbox:
 
     def _chunks(
         self, running: RunningQuery, request: QueryRequest, context: QueryContext
-    ) -> Generator[bytes, None, None]:
+    ) -> Generator[bytes]:
         workers, fetch = self._stream_workers, FetchedFiles(request.series, context).fetch
         with self._registered(running), self._reserve(workers, running.visibility) as memory:
             ((header, _),) = self._processes.responses(workers, memory, running, request, fetch)

@@ -89,7 +89,7 @@ class WorkerProcesses:
         running: RunningQuery,
         request: QueryRequest | ProfileRequest,
         fetch_file: Callable[[str], str] = lambda _: "",
-    ) -> Generator[tuple[Document, bytes], None, None]:
+    ) -> Generator[tuple[Document, bytes]]:
         """Send a request to a worker, and yield any chunks and then its final response.
 
         `fetch_file` provides a file that the worker asks for, and returns its problem if it cannot.
@@ -204,7 +204,7 @@ def _exchange(
             process.stdin.flush()
         header = read_frame(process.stdout)  # type: ignore[arg-type]  # a pipe is a BinaryIO
         payload = read_frame(process.stdout)  # type: ignore[arg-type]  # a pipe is a BinaryIO
-    except (OSError, ValueError):
+    except OSError, ValueError:
         header = payload = None
     finally:
         timer.cancel()

@@ -177,7 +177,7 @@ class Worker:
             try:
                 signal.alarm(self._alarm_s)
                 return self._run(request, query, values, send_chunk)
-            except (InvalidDocument, NotReady):
+            except InvalidDocument, NotReady:
                 raise
             except Exception as error:  # the worker must respond to any error that a query causes
                 # A segment that vanished was merged into another one, which the next try will find.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeAlias
+from typing import Any
 
 from engine.core.ids import Instant
 from engine.model.incident import AlertKind, Incident, Message
@@ -10,7 +10,7 @@ from engine.model.resource import as_written
 from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 
-Values: TypeAlias = tuple[Any, ...]
+type Values = tuple[Any, ...]
 """Row values in the order of the table's columns, starting with the fourth column."""
 
 

@@ -67,7 +67,7 @@ def _buffers(values: Sequence[Any], sql_type: str) -> list[bytes] | None:
         if sql_type == "BOOLEAN":
             return [_bitmap(values)]
         text = "".join(values)
-    except (TypeError, struct.error):
+    except TypeError, struct.error:
         return None
     if not text:
         return [bytes(4 * (len(values) + 1)), b""]

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, TypeAlias
+from typing import Any
 
 import orjson
 
 from engine.core.ids import Instant
 
-Row: TypeAlias = tuple[Any, ...]
-Rows: TypeAlias = dict[str, list[Row]]
+type Row = tuple[Any, ...]
+type Rows = dict[str, list[Row]]
 """History rows by table name, each in the column order of the table's schema."""
 
 

@@ -419,6 +419,6 @@ def _trace(text: str) -> str:
         return text
     try:
         _any_json.decode(text)  # validates it without building objects
-    except (msgspec.DecodeError, UnicodeEncodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeEncodeError, RecursionError:
         return "[]"
     return text

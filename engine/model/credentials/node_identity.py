@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from engine.model.credentials.hosts import host_port_of
 from engine.model.egress import EgressPolicy
 
-RulesOf: TypeAlias = Callable[[str], EgressPolicy | None]
+type RulesOf = Callable[[str], EgressPolicy | None]
 
 STRICT_SETTING: Final = "dispatcher.node_identity.strict"
 _METADATA_SERVERS: Final = (

@@ -12,14 +12,14 @@ import json
 import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from urllib.parse import unquote_plus
 
 import msgspec
 
 HIDDEN: Final = "***"
 
-Change: TypeAlias = Callable[[str, str], str]
+type Change = Callable[[str, str], str]
 """A function that returns the replacement for a secret, given its name and value."""
 
 _SENSITIVE_WORDS: Final = frozenset(
@@ -214,11 +214,11 @@ def revealed_body(body: str, stored: str) -> tuple[str, list[str]]:
     if body.startswith(_JSON_BEGINS, _after_blank(body, 0)):
         try:
             value = json.loads(body)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return body, []
         try:
             stored_json = json.loads(stored)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             stored_json = None
         restored = _revealed_json(value, stored_json, missing)
         return json.dumps(restored, ensure_ascii="\\u" in body), missing
@@ -286,7 +286,7 @@ def map_body_secrets(body: str, change: Change) -> str:
         return _pairs(body, "&\n;", change)
     try:
         value = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return body
     changed = _map_json_secrets(value, change)
     return body if changed == value else json.dumps(changed, ensure_ascii="\\u" in body)
@@ -380,7 +380,7 @@ def _redacted_json(text: str) -> str:
             redacted += (
                 json.dumps(value, ensure_ascii=escaped) if hider.hides else text[position:end]
             )
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return redacted + _cut_at_secret(text[position:])
         position = _after_blank(text, end)
         redacted += text[end:position]
@@ -396,7 +396,7 @@ def _has_no_sensitive_keys(text: str) -> bool:
         return False
     try:
         _any_json.decode(text)  # validates without building objects
-    except (msgspec.DecodeError, UnicodeEncodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeEncodeError, RecursionError:
         return False
     names = {piece.rpartition('"')[2] for piece in text.split('":')}
     return not any(map(is_sensitive, names))

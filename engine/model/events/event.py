@@ -10,12 +10,12 @@ import json
 import re
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
-Event: TypeAlias = dict[str, Any]
+Event = dict[str, Any]
 
 STRUCTURED: Final = "application/cloudevents+json"
 BATCH: Final = "application/cloudevents-batch+json"
@@ -96,7 +96,9 @@ def event_of(
         InvalidDocument: an attribute is invalid, or the event cannot be stored.
     """
     usual = {"specversion": "1.0", "id": identity, "source": source, "type": type_, "time": now}
-    event = usual | {name: value for name, value in submitted.items() if value is not None}
+    event: dict[str, Any] = usual | {
+        name: value for name, value in submitted.items() if value is not None
+    }
     problems = [
         Problem(name, "is not a string", "write it in quotes")
         if not isinstance(event[name], str)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Final, Literal, NamedTuple, TypeAlias
+from typing import Any, Final, Literal, NamedTuple
 from urllib.parse import parse_qs
 
 from engine.core import limits
@@ -77,7 +77,7 @@ def _slack_identity(_: Hook, data: Any) -> tuple[Any, Any]:
     ) or _get_field(data, "type")
 
 
-SenderName: TypeAlias = Literal[
+SenderName = Literal[
     "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
 ]
 SENDERS: Final[dict[SenderName, Sender]] = {

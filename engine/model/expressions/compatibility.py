@@ -68,5 +68,5 @@ def _is_preserved_number(output: Any) -> bool:
     """Return whether a step's output is text only because parsing would change its digits."""
     try:
         return bool(str(msgspec.json.decode(output, type=int | float)) != output.strip())
-    except (msgspec.DecodeError, TypeError):
+    except msgspec.DecodeError, TypeError:
         return False

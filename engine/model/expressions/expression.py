@@ -353,7 +353,7 @@ def _look_up(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
                 value = value[int(key) if is_index else key]
                 name += part
                 continue
-        except (KeyError, IndexError):
+        except KeyError, IndexError:
             pass
         raise MissingValue(f"{name} has no {key}")
     # `steps` is a lazy mapping, which cannot be encoded as JSON.

@@ -65,7 +65,7 @@ def run(text: str, names: tuple[str, ...], variables: bytes) -> Any:
     """
     try:
         result = _program(text, names).eval(data=_to_cel(msgspec.json.decode(variables)))
-    except (OverflowError, msgspec.ValidationError):
+    except OverflowError, msgspec.ValidationError:
         raise ExpressionError("uses a number that is too large") from None
     except RuntimeError as error:
         raise _error(str(error)) from None

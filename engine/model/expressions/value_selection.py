@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 LOOP: Final = re.compile(r"\b(?:all|exists|exists_one|existsOne|map|filter|sortBy)(?=\s*(?:\(|//))")
 
@@ -19,8 +19,8 @@ class Variable(NamedTuple):
     name: str
 
 
-Key: TypeAlias = str | int | Variable
-Selection: TypeAlias = "dict[Key, Selection] | None"
+Key = str | int | Variable
+type Selection = dict[Key, Selection] | None
 """The selected children of a value, by key. None selects the whole value."""
 
 

@@ -58,7 +58,9 @@ class _StructInterner:
 
     def share(self, structs: Sequence[Value]) -> None:
         """Intern the fields that any of the structs sets. Most are not set, and cost no loop."""
-        shapes = {bytes(map(is_not, astuple(struct), self._defaults)) for struct in structs}
+        shapes = {
+            bytes(map(is_not, astuple(struct), self._defaults, strict=False)) for struct in structs
+        }
         for field in {field for shape in shapes for field in compress(self._fields, shape)}:
             if field is not None:
                 field.share(structs)

@@ -96,7 +96,7 @@ def _values_read(spec: JobSpec, variables: dict[str, Any]) -> list[str]:
     for path in referenced_paths(spec.success_condition, _NAMES):
         try:
             value = reduce(getitem, path, cast("Any", variables))
-        except (LookupError, TypeError):
+        except LookupError, TypeError:
             continue
         if _may_show(spec, path, value):
             name = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in path)[1:]
@@ -170,5 +170,5 @@ def _content(response: WholeResponse, used: set[str]) -> tuple[dict[str, Any], s
         return {"body": body}, missing
     try:
         return {"body": body, "json": msgspec.json.decode(body.removeprefix("\ufeff"))}, ""
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return {"body": body, "json": None}, ""

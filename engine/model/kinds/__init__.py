@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from typing import Any, ClassVar, Final, NamedTuple, TypeVar
+from typing import Any, ClassVar, Final, NamedTuple
 
 from pydantic import SecretStr, ValidationError
 
@@ -220,7 +220,6 @@ class Kind(NamedTuple):
         return document_of(resource, body, self.identity)
 
 
-S = TypeVar("S", bound=type[Spec])
 _PLURAL: Final = re.compile(r"[a-z][a-z0-9_-]*")
 _RESERVED_KINDS: Final = ("job", "workflow")
 """Document kinds that are not resources, so no resource kind may use their names."""
@@ -228,7 +227,7 @@ KINDS: Final[dict[str, Kind]] = {}
 """All registered resource kinds, by name."""
 
 
-def kind(
+def kind[S: type[Spec]](
     name: str,
     *,
     plural: str,

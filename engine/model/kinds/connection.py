@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Annotated, Final, Literal, Self, TypeAlias
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import (
     AfterValidator,
@@ -41,7 +41,7 @@ def _are_host_keys(text: str) -> str:
 _PRIVATE_KEY_HINT: Final = (
     "it must begin with -----BEGIN, or refer to a vault: ${secret:VAULT/PATH#FIELD}"
 )
-Auth: TypeAlias = Literal["password", "bearer", "header", "oauth2", "aws", "google", "azure"]
+Auth = Literal["password", "bearer", "header", "oauth2", "aws", "google", "azure"]
 _REQUIRED_AUTH_FIELDS: Final = {
     "header": ("username",),
     "oauth2": ("username", "token_url"),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Literal, TypeAlias
+from typing import Annotated, Final, Literal
 
 from pydantic import Field, field_validator
 
@@ -12,9 +12,7 @@ from engine.model.egress import read_rule
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description
 
-Quota: TypeAlias = Literal[
-    "max_jobs", "max_concurrent_jobs", "max_executions_per_minute", "max_history_bytes"
-]
+Quota = Literal["max_jobs", "max_concurrent_jobs", "max_executions_per_minute", "max_history_bytes"]
 JOBS: Final = "max_jobs"
 RUNNING: Final = "max_concurrent_jobs"
 PER_MINUTE: Final = "max_executions_per_minute"

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from datetime import date
-from typing import Annotated, Final, Self, TypeAlias
+from typing import Annotated, Final, Self
 
 from pydantic import Field, field_validator, model_validator
 
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description, JobNames, JobTags
 
-Dollars: TypeAlias = Annotated[float, Field(ge=0, le=9_000)] | None
+Dollars = Annotated[float, Field(ge=0, le=9_000)] | None
 OWN_PRICES: Final = ("call", "cpu_hour", "gib_hour", "gb_out")
 """The custom price fields, which override a service's published prices."""
 DISCOUNT_MIN: Final = -1_000

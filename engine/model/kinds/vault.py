@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, Self, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, Self
 from urllib.parse import urlsplit
 
 import msgspec
@@ -21,7 +21,7 @@ from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import Pem
 from engine.model.validation.checked import Duration, reference_schema
 
-Auth: TypeAlias = Literal["token", "approle", "kubernetes", "node"]
+Auth = Literal["token", "approle", "kubernetes", "node"]
 REQUIRED_PROVIDER_FIELDS: Final[dict[str, tuple[str, ...]]] = {
     "vault": ("url", "password"),
     "aws": ("region", "username", "password"),
@@ -31,7 +31,7 @@ REQUIRED_PROVIDER_FIELDS: Final[dict[str, tuple[str, ...]]] = {
 }
 """The fields that each vault provider requires."""
 if TYPE_CHECKING:
-    Provider: TypeAlias = str
+    Provider = str
 else:
     Provider = Literal[(*REQUIRED_PROVIDER_FIELDS, *extension_names("chronos.vaults"))]
 REFRESH_US_MIN: Final = 10_000_000

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import lru_cache
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import msgspec
 
 from engine.core.ids import Instant
 from engine.model.runs.execution import Execution
 
-Step: TypeAlias = tuple[str, int, dict[str, Any]]
+Step = tuple[str, int, dict[str, Any]]
 """A step in an attempt's trace: its kind, offset from the start in microseconds, and details."""
 
 _OPENING_KINDS: Final = ("schedule", "prepare", "auth")

@@ -124,7 +124,7 @@ def differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Dif
     [Difference(field='url', before='a', after='b')]
     """
     old, new = before.get("options"), after.get("options")
-    names = FIELDS
+    names: tuple[str, ...] = FIELDS
     if old is not None or new is not None:
         before, after = {**before, **(old or {})}, {**after, **(new or {})}
         option_names = dict.fromkeys([*(old or {}), *(new or {})])

@@ -127,4 +127,5 @@ def first_context(
 ) -> RunContext:
     """Return the context of a run that repeats no other. `values` are its other fields."""
     work = fire_time_key(job_id, fire_us) if cause.has_fire_time else run
-    return RunContext(cause=cause, fire_us=fire_us, **{"work": work} | values)
+    values.setdefault("work", work)
+    return RunContext(cause=cause, fire_us=fire_us, **values)

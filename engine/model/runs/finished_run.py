@@ -211,7 +211,7 @@ class _Reader:
             return None
         try:
             return from_datetime(datetime.fromisoformat(value))
-        except (ValueError, TypeError, OverflowError):
+        except ValueError, TypeError, OverflowError:
             self.add_problem(field, f"{shown(value)} is not a time", _TIME_HINT)
             return None
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
 
-Path: TypeAlias = tuple[str | int | None, ...]
+Path = tuple[str | int | None, ...]
 """The keys that lead to a part of a value. None stands for every key."""
 
 
@@ -93,7 +93,7 @@ def aligned(value: Any, shown: Any) -> Any:
     if isinstance(value, dict) and isinstance(shown, dict) and value.keys() == shown.keys():
         return {key: aligned(part, shown[key]) for key, part in value.items()}
     if isinstance(value, list) and isinstance(shown, list) and len(value) == len(shown):
-        return [*map(aligned, value, shown)]
+        return [*map(aligned, value, shown, strict=False)]
     return HIDDEN
 
 

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TypeAlias
-
 from msgspec import field
 
 from engine.core.value import Value
 
-Commits: TypeAlias = tuple[tuple[str, ...], ...]
+Commits = tuple[tuple[str, ...], ...]
 """A state of a working folder: for each run, oldest first, the hashes of its attempts' layers."""
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Mapping
 from functools import lru_cache
-from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
+from typing import Any, ClassVar, Final, NamedTuple, Self
 
 import msgspec
 from pydantic import ValidationError
@@ -83,14 +83,13 @@ class Options(Checked):
         return False
 
 
-D = TypeVar("D", bound=type[Options])
 _RESERVED_PROTOCOLS: Final = ("http", "report")
 """The protocols that have their own fields in a job, and whose names are reserved."""
 PROTOCOLS: Final[dict[str, type[Options]]] = {}
 """The options class of every registered protocol, by name."""
 
 
-def protocol(name: str) -> Callable[[D], D]:
+def protocol[D: type[Options]](name: str) -> Callable[[D], D]:
     """Return a decorator that registers a protocol's options class under a name."""
 
     def keep(options: D) -> D:
@@ -141,7 +140,7 @@ def options_document(target: Target) -> Document:
     """
     try:
         return options_of(target).model_dump(mode="json")
-    except (KeyError, ValidationError):
+    except KeyError, ValidationError:
         return dict(target.options)
 
 
@@ -154,7 +153,7 @@ def is_login(target: Target | None) -> bool:
     """Return whether a target requires `command:run`; unrecognized targets always do."""
     try:
         return target is not None and options_of(target).is_login
-    except (KeyError, ValidationError):
+    except KeyError, ValidationError:
         return True
 
 

@@ -171,5 +171,5 @@ class Aws(Message):
 def _is_json(body: str, kind: type) -> bool:
     try:
         return isinstance(json.loads(REFERENCE.sub("0", body)), kind)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False

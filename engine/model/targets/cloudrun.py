@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, ClassVar, Final, TypeVar
+from typing import Annotated, ClassVar, Final
 
 from pydantic import Field, field_validator
 
@@ -18,8 +18,6 @@ _EXPOSED_SECRET_MESSAGE: Final = (
     "holds a secret, which anyone who can view the execution could read; have the Cloud "
     "Run job read it from Secret Manager"
 )
-
-Texts = TypeVar("Texts", tuple[str, ...], dict[str, str])
 
 
 @protocol("cloudrun")
@@ -57,7 +55,7 @@ class CloudRun(Server):
 
     @field_validator("args", "env")
     @classmethod
-    def _reject_secrets(cls, written: Texts) -> Texts:
+    def _reject_secrets[Texts: (tuple[str, ...], dict[str, str])](cls, written: Texts) -> Texts:
         pairs = (
             written.items()
             if isinstance(written, dict)

@@ -135,7 +135,7 @@ class HttpJob(Server):
             raise ValueError("cannot have expressions or secrets; use headers or token")
         try:
             json.loads(body or "{}")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise ValueError('is not JSON; write it like {"id": "{remote_id}"}') from None
         return body
 

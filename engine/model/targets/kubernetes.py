@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
+from typing import Annotated, Any, ClassVar, Final, Literal, Self
 
 import msgspec
 from pydantic import Field, JsonValue, field_validator, model_validator
@@ -22,7 +22,7 @@ from engine.model.targets.shell_command import (
 )
 from engine.model.validation.checked import Duration
 
-Json: TypeAlias = dict[str, Any]
+Json = dict[str, Any]
 
 KINDS: Final = ("Job", "CronJob", "PodTemplate")
 HOLDER: Final = "chronos-files"
@@ -108,7 +108,7 @@ class Kubernetes(Server):
                 for container in (containers[0], *containers[1:])
                 for variable in container.get("env") or ()
             ]
-        except (AttributeError, IndexError, KeyError, TypeError):
+        except AttributeError, IndexError, KeyError, TypeError:
             raise ValueError(
                 "the manifest does not have a pod template with valid containers"
             ) from None

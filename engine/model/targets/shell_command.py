@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from operator import not_
-from typing import Annotated, ClassVar, Final, TypeAlias
+from typing import Annotated, ClassVar, Final
 
 from pydantic import AfterValidator, Field, ValidationInfo, field_validator
 
@@ -29,11 +29,11 @@ _DIRECTORY_VARIABLES: Final = ("PWD", "OLDPWD")
 WORKSPACE_MOUNT: Final = "/chronos"
 """The folder of a container that has the code and the files of its command."""
 
-SuccessCodes: TypeAlias = Annotated[
+SuccessCodes = Annotated[
     tuple[Annotated[int, Field(ge=0, le=255)], ...],
     Field(min_length=1, max_length=256, description="Exit statuses that count as success."),
 ]
-OutputLimit: TypeAlias = Annotated[
+OutputLimit = Annotated[
     int,
     Field(
         ge=0,
@@ -52,7 +52,7 @@ def _check_grace_period(text: str) -> str:
     return text
 
 
-GracePeriod: TypeAlias = Annotated[
+GracePeriod = Annotated[
     Duration,
     AfterValidator(_check_grace_period),
     Field(
@@ -71,7 +71,7 @@ def _check_command(run: str) -> str:
 
 
 # Documents have this option only if it is set.
-CommandInImage: TypeAlias = Annotated[
+CommandInImage = Annotated[
     str,
     Field(
         max_length=limits.PAYLOAD.maximum,

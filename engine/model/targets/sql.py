@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Annotated, Any, ClassVar, Final, Self, TypeAlias
+from typing import Annotated, Any, ClassVar, Final, Self
 from urllib.parse import parse_qsl, urlsplit
 
 from pydantic import (
@@ -98,7 +98,7 @@ def _one_error(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
         raise ValueError(error.errors()[0]["msg"]) from error
 
 
-Parameter: TypeAlias = Annotated[
+Parameter = Annotated[
     Annotated[str, Field(coerce_numbers_to_str=True, max_length=limits.PAYLOAD.maximum)]
     | StrictBool
     | None,

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
 from operator import not_
-from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
+from typing import Annotated, Any, ClassVar, Final, Literal, Self
 
 from pydantic import (
     Field,
@@ -41,9 +41,9 @@ OUTPUTS: Final = (
     "Numbers become metrics."
 )
 
-When: TypeAlias = Literal["success", "failure", "complete", "true", "false"]
-Join: TypeAlias = Literal["all_success", "all_complete", "any_success", "any_complete"]
-Inputs: TypeAlias = dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")], Any]
+When = Literal["success", "failure", "complete", "true", "false"]
+Join = Literal["all_success", "all_complete", "any_success", "any_complete"]
+Inputs = dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")], Any]
 """Input values by name. Strings may contain expressions."""
 
 
@@ -315,7 +315,7 @@ def read_edge(written: Any) -> Any:
         }
         if len(edge) != 1 or "->" not in str(next(iter(edge))):
             return edge
-        written = ": ".join(map(str, *edge.items()))
+        written = ": ".join(map(str, *edge.items(), strict=False))
     if not isinstance(written, str):
         return written
     if not (match := _EDGE.fullmatch(written)):

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import datetime
 from enum import StrEnum
 from types import MappingProxyType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from unicodedata import normalize
 
 from engine.core import limits
@@ -25,8 +25,6 @@ MOMENT_FIRST: Final = 0
 MOMENT_END: Final = 32_503_680_000_000_000
 """Valid times range from 1970 to just before the year 3000, in microseconds UTC."""
 
-E = TypeVar("E", bound=StrEnum)
-T = TypeVar("T")
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}\Z")
 """The pattern for the names of jobs and namespaces."""
 _BOOLEAN_WORDS: Final = {
@@ -97,7 +95,7 @@ class Reader:
             return default
         return value
 
-    def number(self, key: str, default: T, low: float, high: float, kind: type[T]) -> T:
+    def number[T](self, key: str, default: T, low: float, high: float, kind: type[T]) -> T:
         """Read a numeric field of type `kind`, between `low` and `high` inclusive."""
         value = self.take(key)
         if value is None:
@@ -143,7 +141,7 @@ class Reader:
         hint = "use text such as 2027-01-01T09:00:00Z"
         try:
             moment = datetime.fromisoformat(value)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             self.add_problem(key, f"{shown(value)} is not a date and time", hint)
             return None
         if moment.utcoffset() is None:
@@ -155,7 +153,7 @@ class Reader:
             return None
         return instant
 
-    def choice(self, key: str, kind: type[E], default: E) -> E:
+    def choice[E: StrEnum](self, key: str, kind: type[E], default: E) -> E:
         """Read a field whose value names a member of the enum `kind`."""
         value = self.take(key)
         if value is None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from itertools import takewhile
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -13,7 +13,7 @@ from engine.model.targets.workflow import Node
 from engine.model.validation.texts import texts_in
 from engine.model.workflows.workflow import Graph
 
-Path: TypeAlias = tuple[str, ...]
+Path = tuple[str, ...]
 """A value that an expression reads, such as `("inputs", "day")`."""
 
 

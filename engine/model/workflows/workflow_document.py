@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from msgspec import structs
 from pydantic import ValidationError
@@ -66,7 +66,7 @@ STEPS: Final = (
     SCRIPT,
     *(protocol for protocol in TYPES if protocol not in _NON_STEP_PROTOCOLS),
 )
-ReadJob: TypeAlias = Callable[[Document], JobSpec]
+type ReadJob = Callable[[Document], JobSpec]
 
 
 def as_job(document: Mapping[str, Any]) -> Document:

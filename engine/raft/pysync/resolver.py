@@ -43,7 +43,7 @@ class PeerResolver:
     def _look_up(self, host: str) -> None:
         try:
             self._addresses[host] = look_up(host)
-        except (OSError, UnicodeError):  # the pod or the name server is gone: keep the old address
+        except OSError, UnicodeError:  # the pod or the name server is gone: keep the old address
             return
 
 

@@ -310,7 +310,7 @@ class Snapshots(SyncObj):  # type: ignore[misc]  # the library has no type hints
             retained = self._entries_from_snapshot(prev, last)
             try:
                 self.restore(state, last[1])
-            except (OSError, EOFError, zlib.error):
+            except OSError, EOFError, zlib.error:
                 raise  # the file is damaged; the state machine did not reject it
             except Exception as error:
                 _verified_last_entry(

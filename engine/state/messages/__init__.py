@@ -15,7 +15,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from dataclasses import field as dataclass_field
 from operator import attrgetter
-from typing import Any, ClassVar, Final, TypeAlias
+from typing import Any, ClassVar, Final
 
 from engine.core.ids import Instant
 from engine.core.registry import import_all
@@ -116,7 +116,7 @@ class Rejected:
     hint: str = ""
 
 
-Result: TypeAlias = Accepted | Rejected
+Result = Accepted | Rejected
 
 
 class Origin(Value, frozen=True, kw_only=True):

@@ -149,7 +149,7 @@ def _ends_unconfirmed(
 
 def _lose_sight(
     state: State, execution: Execution, result: AttemptResult, context: Context
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """End a run whose remote work cannot be observed, unless there is time to try again.
 
     The watchdog then finds the attempt untracked, and has it leased to the leader again.
@@ -213,7 +213,7 @@ def leased(state: State, event: AttemptLeased) -> None:
 
 def finish_attempt(
     state: State, execution: Execution, result: AttemptResult, context: Context
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """End a running attempt, and then either end its run or schedule a retry."""
     # Remote work reports a success only if it had finished before it could be stopped.
     is_stopped = execution.lease is not None and execution.stop_reason

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Collection, Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 
@@ -51,7 +51,6 @@ Nodes that were down need the name, and a repeated request must get the same res
 _ACTOR_FIELDS: Final = ("updated_by", "published_by", "by", "owner")
 _EXCEPTION_ACTOR_FIELDS: Final = ("owner", "approved_by")
 """Fields of policy exceptions that name users. The `owner` of other resources is a team."""
-T = TypeVar("T")
 
 
 def ensure_pseudonym(state: State, name: str, index: int) -> str:
@@ -289,7 +288,7 @@ def _rename(values: dict[str, Any], name: str, person: str) -> None:
             values[key] = changed  # assigning to an existing key preserves the order
 
 
-def with_pseudonym(value: T, name: str, person: str) -> T:
+def with_pseudonym[T](value: T, name: str, person: str) -> T:
     """Return a record with `name` replaced by the pseudonym `person` in its actor fields."""
     changes: dict[str, Any] = {
         field: person for field in _ACTOR_FIELDS if getattr(value, field, None) == name

@@ -29,9 +29,7 @@ from engine.state.rules.steps import FINAL, abandon_step
 from engine.state.state import State
 
 
-def cancel_run(
-    state: State, run: Execution, reason: str, context: Context
-) -> Generator[Event, None, None]:
+def cancel_run(state: State, run: Execution, reason: str, context: Context) -> Generator[Event]:
     """Cancel a run. A workflow run with cleanup steps executes them first."""
     if _can_clean_up(state, run, context):
         yield from _abort(state, run, Abort(AttemptOutcome.CANCELLED, reason), context)
@@ -39,9 +37,7 @@ def cancel_run(
         yield from stop(state, run, reason, context)
 
 
-def time_out(
-    state: State, run: Execution, error: str, context: Context
-) -> Generator[Event, None, None]:
+def time_out(state: State, run: Execution, error: str, context: Context) -> Generator[Event]:
     """End an overdue attempt. A workflow run with cleanup steps executes them first."""
     abort = Abort(AttemptOutcome.TIMEOUT, error)
     if _can_clean_up(state, run, context):
@@ -67,9 +63,7 @@ def _can_clean_up(state: State, run: Execution, context: Context) -> bool:
     return workflow.spec.is_workflow and bool(graph_of(workflow).workflow.cleanup_timeout)
 
 
-def _abort(
-    state: State, run: Execution, abort: Abort, context: Context
-) -> Generator[Event, None, None]:
+def _abort(state: State, run: Execution, abort: Abort, context: Context) -> Generator[Event]:
     """Cancel all open steps except cleanup steps. A run that awaits a retry runs again."""
     flow, graph, at = state.flows[run.id], graph_of(state.dispatched_version(run)), context.at
     cleaning = structs.replace(

@@ -18,7 +18,7 @@ DEADLOCKS_MAX: Final = 20
 """Maximum number of deadlocks that one log entry resolves."""
 
 
-def resolve_deadlocks(state: State, context: Context) -> Generator[Event, None, None]:
+def resolve_deadlocks(state: State, context: Context) -> Generator[Event]:
     """Fail waiting workflow steps until no deadlock is left."""
     for _ in range(DEADLOCKS_MAX):
         deadlock = find_deadlock(state)
@@ -27,7 +27,7 @@ def resolve_deadlocks(state: State, context: Context) -> Generator[Event, None, 
         yield from _fail_step(state, deadlock, context)
 
 
-def _fail_step(state: State, deadlock: Deadlock, context: Context) -> Generator[Event, None, None]:
+def _fail_step(state: State, deadlock: Deadlock, context: Context) -> Generator[Event]:
     """Fail the part of a step that has not started. Running fan-out entries continue."""
     run, node, error = deadlock
     yield from abandon_step(state, run, node, StepStatus.FAILED, error, context.at)

@@ -66,7 +66,7 @@ def skipped_fires(job: Job, skip: Skip, experiment: str = "") -> FiresSkipped:
     )
 
 
-def supersede(state: State, skip: Skip | None) -> Generator[Event, None, None]:
+def supersede(state: State, skip: Skip | None) -> Generator[Event]:
     """Skip the fire times due when a job is edited, unless they already ran or were skipped."""
     if skip is not None and (job := claimable(state, skip.job_id, skip.generation, skip.first_us)):
         yield skipped_fires(job, skip)
@@ -161,9 +161,7 @@ def stopped_for(run: Execution, code: Reason | UnsetType) -> Execution:
     return structs.replace(run, stop_code=UNSET if code is Reason.USER else code)
 
 
-def stop(
-    state: State, execution: Execution, reason: str, context: Context
-) -> Generator[Event, None, None]:
+def stop(state: State, execution: Execution, reason: str, context: Context) -> Generator[Event]:
     """Cancel an open run. With a running command or remote work, it ends once that has ended."""
     if execution.id not in state.executions:  # it already ended with its parent workflow run
         return
@@ -194,9 +192,7 @@ def has_steps_to_drain(state: State, run: Execution) -> bool:
     )
 
 
-def drain(
-    state: State, run: Execution, abort: Abort, context: Context
-) -> Generator[Event, None, None]:
+def drain(state: State, run: Execution, abort: Abort, context: Context) -> Generator[Event]:
     """Cancel all steps of a workflow run, and start no others. It ends once they have ended."""
     flow, is_cancelled = state.flows[run.id], abort.outcome is AttemptOutcome.CANCELLED
     lease = Lease(heard_us=context.at, stop_reason=abort.reason if is_cancelled else "")
@@ -223,9 +219,7 @@ def end_stopped(
     return event
 
 
-def stop_now(
-    state: State, execution: Execution, reason: str, context: Context
-) -> Generator[Event, None, None]:
+def stop_now(state: State, execution: Execution, reason: str, context: Context) -> Generator[Event]:
     """Cancel an open run immediately, including its running attempt."""
     if execution.id not in state.executions:  # it already ended with its parent workflow run
         return
@@ -239,9 +233,7 @@ def stop_now(
     yield end_execution(job, execution, Status.CANCELLED, reason, context.at)
 
 
-def stop_steps(
-    state: State, run: Execution, reason: str, context: Context
-) -> Generator[Event, None, None]:
+def stop_steps(state: State, run: Execution, reason: str, context: Context) -> Generator[Event]:
     """Cancel the steps of a workflow run that are in progress."""
     if state.flows and (flow := state.flows.get(run.id)):
         for identity in flow.executions:
@@ -257,9 +249,7 @@ def ends_when_disabled(execution: Execution) -> bool:
     return execution.trigger is Trigger.SCHEDULE
 
 
-def cancel_pending_scheduled_runs(
-    state: State, job: Job, context: Context
-) -> Generator[Event, None, None]:
+def cancel_pending_scheduled_runs(state: State, job: Job, context: Context) -> Generator[Event]:
     """Cancel a disabled job's scheduled runs that are waiting for an attempt."""
     if not context.rules.disabling_ends_retries:
         return

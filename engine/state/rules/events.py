@@ -122,7 +122,7 @@ def _add_to_batches(
     numbers: Sequence[int],
     runs: list[ExecutionId],
     context: Context,
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """Add events with one grouping key to its open batch, and to new ones once that is full."""
     intake = command.intakes[command.events[numbers[0]].intake]
     seen_marks, marks = state.batches.taken, set[int]()

@@ -67,7 +67,7 @@ def record(state: State, command: RecordPings, context: Context) -> Decision:
     return Accepted(value=accepted)
 
 
-def _apply_ping(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event, None, None]:
+def _apply_ping(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event]:
     run = _find_run(state, job, ping)
     if ping.signal is Signal.LOG:
         if run is not None:
@@ -142,9 +142,7 @@ def _begin(
     return run
 
 
-def _end(
-    job: Job, run: Execution, ping: Ping, at: Instant, error: str = ""
-) -> Generator[Event, None, None]:
+def _end(job: Job, run: Execution, ping: Ping, at: Instant, error: str = "") -> Generator[Event]:
     if run.attempt_started_us > at:  # the time has been set back since the run started
         run = structs.replace(run, started_us=min(run.started_us, at), attempt_started_us=at)
     outcome, outcome_error = _evaluate_outcome(job, run, ping, at)

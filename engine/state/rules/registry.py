@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from engine.core.ids import Instant, RequestId
 from engine.state.levels import Rules
@@ -33,18 +33,15 @@ class Context:
     is_replicated: bool = False
 
 
-Decision: TypeAlias = Generator[Event, None, Result]
-Decide: TypeAlias = Callable[[State, Any, Context], Decision]
-Evolve: TypeAlias = Callable[[State, Any], None]
+type Decision = Generator[Event, None, Result]
+type Decide = Callable[[State, Any, Context], Decision]
+type Evolve = Callable[[State, Any], None]
 
 DECIDES: dict[type[Any], Decide] = {}
 EVOLVES: dict[type[Any], Evolve] = {}
 
-D = TypeVar("D", bound=Callable[..., Decision])
-V = TypeVar("V", bound=Callable[..., None])
 
-
-def decides(command: type[Any]) -> Callable[[D], D]:
+def decides[D: Callable[..., Decision]](command: type[Any]) -> Callable[[D], D]:
     """Register the decorated function as the only one that decides `command`."""
 
     def register(function: D) -> D:
@@ -55,7 +52,7 @@ def decides(command: type[Any]) -> Callable[[D], D]:
     return register
 
 
-def evolves(event: type[Any]) -> Callable[[V], V]:
+def evolves[V: Callable[..., None]](event: type[Any]) -> Callable[[V], V]:
     """Register the decorated function as the only one that applies `event` to the state."""
 
     def register(function: V) -> V:

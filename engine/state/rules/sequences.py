@@ -51,7 +51,7 @@ def follow(
     numbers: Sequence[int],
     runs: list[ExecutionId],
     context: Context,
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """Match one grouping key's events against a trigger's sequence, filling in `runs`.
 
     `numbers` are the indexes of these events in the command and in `runs`.

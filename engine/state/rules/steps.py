@@ -259,7 +259,7 @@ def _finish_fan_out(step: Step, items: Items, at: Instant) -> Step:
 
 def abandon_step(
     state: State, run: ExecutionId, node: str, status: StepStatus, error: str, at: Instant
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """Start no more runs of a workflow step. It ends once its open runs, if any, have ended."""
     flow = state.flows[run]
     items, step = flow.items.get(node), flow.steps[node]

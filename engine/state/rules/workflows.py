@@ -96,7 +96,7 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
 
 def _apply_step_result(
     state: State, settled: InternalStepResult, context: Context
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """End a step as the leader reports it. A fan-out step first waits for its open entries."""
     run, node = settled.run, settled.node
     if context.rules.drains_fan_outs and node in state.flows[run].items:
@@ -209,7 +209,7 @@ def _is_too_deep(state: State, run: Execution) -> bool:
 
 def _finish_run(
     state: State, run: str, outputs: RunOutputs | None, context: Context
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """End a workflow run that has no open steps, after undoing what must be undone."""
     flow, execution = state.flows.get(run), state.executions.get(run)
     if flow is None or flow.open or execution is None or execution.status is not Status.RUNNING:

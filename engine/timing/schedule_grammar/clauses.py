@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import pairwise
-from typing import Final, TypeVar
+from typing import Final
 
 from engine.timing.schedule_grammar.parsing import UnclearPhrase
 from engine.timing.schedule_grammar.terms import (
@@ -27,7 +27,6 @@ from engine.timing.schedule_grammar.terms import (
     Weekdays,
 )
 
-T = TypeVar("T", bound=Term)
 _DAYS: Final = "days"
 _TIME: Final = "time"
 SEVERAL_SCHEDULES: Final = (
@@ -45,7 +44,7 @@ class Clause:
         """Return whether a term of one of these types is unused."""
         return any(isinstance(term, kinds) for term in self.terms)
 
-    def take(self, kind: type[T], condition: Callable[[T], bool] = bool) -> T | None:
+    def take[T: Term](self, kind: type[T], condition: Callable[[T], bool] = bool) -> T | None:
         """Remove and return the first term of a type that meets a condition."""
         for index, term in enumerate(self.terms):
             if isinstance(term, kind) and condition(term):

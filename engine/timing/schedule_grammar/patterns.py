@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from engine.timing.schedule_grammar.terms import Term
 
@@ -29,7 +29,7 @@ NUMBER: Final = (
 _PREPOSITIONS: Final = r"(?:(?:but only|only|at|on|in|of|during|the) ){0,4}?"
 _WORD_END: Final = r"(?![\w'/+-]|[.:]\w)"
 
-Reader: TypeAlias = Callable[[re.Match[str]], Term | Sequence[Term]]
+type Reader = Callable[[re.Match[str]], Term | Sequence[Term]]
 
 
 class Rule(NamedTuple):

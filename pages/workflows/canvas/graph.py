@@ -55,7 +55,7 @@ def edges_of(document: Mapping[str, Any]) -> Iterator[Edge]:
         try:
             read = read_edge(entry)
             ends = str(read["source_node"]), str(read["target_node"])
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             continue
         is_text = not isinstance(entry, dict) or "source_node" not in entry
         yield Edge(index, *ends, str(read.get("condition", SUCCESS)), is_text)

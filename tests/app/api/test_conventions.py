@@ -6,7 +6,6 @@ import contextlib
 import gzip
 import json
 import re
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -252,8 +251,6 @@ async def test_body_is_decoded_in_its_own_encoding(
         (TEXT.replace("{", '{"name": "b", ', 1).encode(), "the key 'name' appears twice"),
         (gzip.compress(TEXT.encode(), mtime=0), "is not a text file"),
         (b"// a\n{}", "JSON has no comments"),
-        # Later versions of Python parse this depth.
-        *([(b"[" * 1000 + b"]" * 1000, "nested")] if sys.version_info < (3, 12) else []),
     ],
 )
 async def test_invalid_json_error_gives_the_reason(

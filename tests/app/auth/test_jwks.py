@@ -68,7 +68,8 @@ async def test_token_needs_a_valid_signature_issuer_audience_and_time(
 
 async def test_only_asymmetric_algorithms_are_accepted(signer: Signer, issuer: Issuer) -> None:
     claims = jwt.decode(signer.token(), options={"verify_signature": False})
-    for algorithm, key in (("HS256", "a-secret-that-nobody-else-should-know"), ("none", None)):
+    secret = jwt.Key.load("a-secret-that-nobody-else-should-know", "HS256")
+    for algorithm, key in (("HS256", secret), ("none", None)):
         token = jwt.encode(claims, key, algorithm, headers={"kid": signer.name})
         assert "not accepted" in await read(issuer, token)
     assert signer.asked == REQUESTS_PER_FETCH

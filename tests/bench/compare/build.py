@@ -44,7 +44,7 @@ def release_source() -> Path:
         archive, extracted = Path(scratch, "source.tar"), Path(scratch, "source")
         try:
             subprocess.run(["git", "archive", "-o", archive, commit], cwd=ROOT, check=True)
-        except (OSError, subprocess.CalledProcessError):
+        except OSError, subprocess.CalledProcessError:
             sys.exit(
                 f"Release {PREVIOUS_RELEASE} (commit {commit}) is not in the Git history. "
                 "Run `git fetch --unshallow`, or leave it out with `--only chronos,baseline`."

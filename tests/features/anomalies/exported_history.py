@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -16,7 +16,7 @@ from engine.history.export.exporter import PROGRESS
 from engine.history.export.segments import segment_path
 from engine.model.finding import Finding
 
-Row: TypeAlias = dict[str, Any]
+type Row = dict[str, Any]
 
 
 def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: object) -> Row:

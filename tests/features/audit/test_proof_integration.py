@@ -141,7 +141,7 @@ def test_tampering_with_records_is_detected(history: History, change: str, told:
         db.execute(change)
     errors = check(exported(history, tree, head), Checker()).errors
     assert len(errors) == len(told)
-    assert all(map(str.startswith, errors, told)), errors
+    assert all(map(str.startswith, errors, told, strict=False)), errors
     scan = AuditScan(history)
     assert scan.step(tree.now())
     assert (scan.count, scan.named) == (len(errors), errors[:3]), "the node finds the same"

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 import pytest
@@ -25,8 +25,6 @@ from tests.kit.served import ServedNode
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-T = TypeVar("T")
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
@@ -36,7 +34,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     cluster.stop()
 
 
-async def until(fetch: Callable[[], Awaitable[T]], holds: Callable[[T], bool]) -> T:
+async def until[T](fetch: Callable[[], Awaitable[T]], holds: Callable[[T], bool]) -> T:
     """Poll until a result satisfies `holds`, and return it."""
     async with asyncio.timeout(PATIENCE_S):
         while not holds(result := await fetch()):  # noqa: ASYNC110  # polls another process

@@ -139,7 +139,10 @@ def test_a_service_account_token_is_self_signed_and_renewed_before_expiry() -> N
     token, now_us = ServiceAccountToken(json.dumps(account)), 1_800_000_000_000_000
     first = token.text(now_us)
     claims = jwt.decode(
-        first, key.public_key(), ["RS256"], options={"verify_exp": False, "verify_iat": False}
+        first,
+        jwt.Key.load(key.public_key(), "RS256"),
+        ["RS256"],
+        options={"verify_exp": False, "verify_iat": False},
     )
     assert (claims["iss"], claims["exp"] - claims["iat"]) == ("cron@shop", 3600)
     assert token.text(now_us + 60_000_000) == first

@@ -13,7 +13,8 @@ from tests.kit.jobs import SECOND, Log, new_job
 
 def command(name: str = "a", host: str = "db1", **fields: Any) -> Any:
     dispatch = {"type": "command", "command": {"run": "true", "labels": {"host": host}}}
-    return new_job(name, webhook=None, dispatch=dispatch, **{"concurrency": "allow"} | fields)
+    fields.setdefault("concurrency", "allow")
+    return new_job(name, webhook=None, dispatch=dispatch, **fields)
 
 
 def lead(log: Log, node: str = "n1") -> int:

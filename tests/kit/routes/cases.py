@@ -82,7 +82,7 @@ def _cases_of(kind: Kind) -> dict[str, Case]:
     shared = new if name == "retention" else shared  # a new one replaces it
     options: dict[str, Any] = {"is_global": kind.is_global, "also_needs": kind.guard}
     # A channel in `default` can receive the alerts of all namespaces.
-    saving = options | {"is_global": kind.is_global or name == "channel"}
+    saving: dict[str, Any] = options | {"is_global": kind.is_global or name == "channel"}
     return {
         f"list_{kind.plural}": Case(kind.plural),
         f"create_{name}": Case(

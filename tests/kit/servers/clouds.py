@@ -84,18 +84,22 @@ class Clouds:
         """Issue the service account token of a Kubernetes pod."""
         identity = {"namespace": "default", "serviceaccount": {"name": "chronos", "uid": "u1"}}
         claims = {"sub": "system:serviceaccount:default:chronos", "kubernetes.io": identity}
-        token = jwt.encode(claims, self._key, "RS256")
+        token = jwt.encode(claims, jwt.Key.load(self._key, "RS256"), "RS256")
         self.tokens.add(token)
         return token
 
     def identity(self, audience: str) -> str:
         """Issue a Google identity token for an audience."""
-        return jwt.encode({"aud": audience, "email": ACCOUNT}, self._key, "RS256")
+        return jwt.encode(
+            {"aud": audience, "email": ACCOUNT}, jwt.Key.load(self._key, "RS256"), "RS256"
+        )
 
     def calls(self, token: str, audience: str) -> bool:
         """Return whether a Google service with the URL `audience` would accept a token."""
         try:
-            claims = jwt.decode(token, self._key.public_key(), ["RS256"], audience=audience)
+            claims = jwt.decode(
+                token, jwt.Key.load(self._key.public_key(), "RS256"), ["RS256"], audience=audience
+            )
         except jwt.InvalidTokenError:
             return False
         return bool(claims["email"] == ACCOUNT)
@@ -119,7 +123,9 @@ class Clouds:
         if path == "/token":
             try:
                 options: dict[str, Any] = {"algorithms": ["RS256"], "audience": f"{self.url}/token"}
-                claims = jwt.decode(form["assertion"], self._key.public_key(), **options)
+                claims = jwt.decode(
+                    form["assertion"], jwt.Key.load(self._key.public_key(), "RS256"), **options
+                )
                 good = claims["iss"] == ACCOUNT
                 if good and (audience := claims.get("target_audience")):
                     return 200, {"id_token": self.identity(audience)}

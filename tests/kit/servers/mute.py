@@ -45,7 +45,7 @@ class MuteProxy:
                 request = await reader.readexactly(int.from_bytes(size))
                 is_mute = is_mute or request.startswith(PRODUCE)
                 broker.write(size + request)
-        except (OSError, asyncio.IncompleteReadError):
+        except OSError, asyncio.IncompleteReadError:
             pass  # one side has disconnected
         finally:
             passing.cancel()

@@ -8,6 +8,8 @@ import secrets
 import shutil
 import signal
 import subprocess
+import sys
+import sysconfig
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
@@ -16,7 +18,8 @@ from tests.kit.cluster import PATIENCE_S, ROOT, wait_for
 from tests.kit.installation import uv
 from tests.kit.programs import require_program, require_root
 
-PYTHON = "/usr/bin/python3"
+PYTHON_HOME = "/opt/python"
+"""Where a machine has the Python installation that runs the tests."""
 LIBRARIES = "/opt/libraries"
 WHEELS = "/opt/wheels"
 PIP_OPTIONS = ("PIP_NO_INDEX=1", "PIP_NO_DEPS=1")
@@ -47,6 +50,7 @@ class Machine:
             *("--quiet", "--boot", "--register=no", "--keep-unit", "--console=read-only"),
             *("--link-journal=no", "--resolv-conf=off", "--timezone=off"),
             f"--overlay=/usr:{usr_overlay}:/usr" if usr_overlay else "--bind-ro=/usr",
+            f"--bind-ro={Path(sys.base_prefix).resolve()}:{PYTHON_HOME}",
             f"--network-namespace-path=/proc/{network_pid}/ns/net",
             *(f"--bind={source}:{path}" for path, source in binds.items()),
         ]
@@ -119,7 +123,7 @@ class Machine:
             shutil.copytree(copy, target, symlinks=True)
             return
         self.output(f"""
-            {PYTHON} -m venv /opt/chronos
+            {PYTHON_HOME}/bin/python{sysconfig.get_python_version()} -m venv /opt/chronos
             echo {LIBRARIES} > "$(echo /opt/chronos/lib/*/site-packages)/libraries.pth"
             /opt/chronos/bin/pip install {WHEELS}/{wheel.name}
         """)
@@ -158,7 +162,17 @@ def install_libraries(folder):
     requirements = folder / "requirements.txt"
     shape = ("--frozen", "--no-dev", "--no-emit-project", "--no-hashes", "--extra", "node")
     uv("export", "--project", ROOT, *shape, "--output-file", requirements)
-    uv("pip", "install", "--python", PYTHON, "--target", folder, "--no-deps", "-r", requirements)
+    uv(
+        "pip",
+        "install",
+        "--python",
+        sys.executable,
+        "--target",
+        folder,
+        "--no-deps",
+        "-r",
+        requirements,
+    )
 
 
 def prepare_installation(folder, source=ROOT):

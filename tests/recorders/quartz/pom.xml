@@ -3,6 +3,9 @@
   <groupId>recorder</groupId>
   <artifactId>recorder</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.quartz-scheduler</groupId>

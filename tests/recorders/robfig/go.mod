@@ -1,5 +1,5 @@
 module recorder
 
-go 1.21
+go 1.27
 
 require github.com/robfig/cron/v3 v3.0.1

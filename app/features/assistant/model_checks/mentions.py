@@ -7,13 +7,13 @@ import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from itertools import pairwise
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from app.features.assistant.model_checks import vocabulary
 from app.features.assistant.model_checks.vocabulary import DAY, HOUR, MINUTE
 from engine.timing.zones import zone_names
 
-Fact: TypeAlias = tuple[str, int]
+type Fact = tuple[str, int]
 """A property of a job, such as `("day", 15)`. Times of day and durations are in seconds."""
 
 _SPELLED_CLOCK: Final = re.compile(

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
 from app.features.chaos.resource_load import StressProcesses
 from engine.core.expiring import ExpiringValue
@@ -62,7 +62,7 @@ class FaultHooks:
         return self.links.hits + self.ahead_us.hits + self.write_s.hits + self.stress.hits
 
 
-FaultHandler: TypeAlias = Callable[[FaultHooks, FaultOrder, int], None]
+type FaultHandler = Callable[[FaultHooks, FaultOrder, int], None]
 """Applies a fault order for a number of microseconds, or ends the fault if that is 0."""
 
 FAULT_HANDLERS: Final[dict[str, FaultHandler]] = {}

@@ -8,7 +8,7 @@ interpreting the setting itself.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from app.features.compliance.findings import Findings, Verdict
 from app.node.services import Services
@@ -30,11 +30,10 @@ class Check(NamedTuple):
         return findings.verdict()
 
 
-F = TypeVar("F", bound=Callable[..., None])
 CHECKS: Final[dict[str, Check]] = {}
 
 
-def check(remediation: str = "") -> Callable[[F], F]:
+def check[F: Callable[..., None]](remediation: str = "") -> Callable[[F], F]:
     """Register a compliance check under the name of its function."""
 
     def register(function: F) -> F:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import orjson
 from pydantic import ValidationError
@@ -29,8 +29,7 @@ if TYPE_CHECKING:
 PREFIX: Final = "/aws"
 ROUTES: Final[list[Route]] = []
 """Routes of all declared EventBridge operations."""
-AwsDocument: TypeAlias = dict[str, Any]
-T = TypeVar("T", bound=Shape)
+type AwsDocument = dict[str, Any]
 
 
 class AwsCall(NamedTuple):
@@ -42,7 +41,7 @@ class AwsCall(NamedTuple):
     key: RequestId
 
 
-OperationHandler: TypeAlias = Callable[[AwsCall, T], Awaitable[AwsDocument]]
+type OperationHandler[T] = Callable[[AwsCall, T], Awaitable[AwsDocument]]
 """Handler of an EventBridge operation."""
 _QUERY_ALIASES: Final = {
     "groupName": "GroupName",
@@ -77,7 +76,7 @@ _ERRORS: Final = {
 """Maps error codes to AWS's HTTP statuses and exception names. All others are validation errors."""
 
 
-def operation(
+def operation[T: Shape](
     method: str, path: str, takes: type[T]
 ) -> Callable[[OperationHandler[T]], OperationHandler[T]]:
     """Return a decorator that registers a handler as an EventBridge operation."""
@@ -116,7 +115,7 @@ async def _read_parameters(request: Request) -> AwsDocument:
     return parameters | request.path_params
 
 
-def _validate(takes: type[T], parameters: AwsDocument) -> T:
+def _validate[T: Shape](takes: type[T], parameters: AwsDocument) -> T:
     """Validate request parameters against an operation's model.
 
     Raises:
@@ -136,7 +135,7 @@ def _problem(error: Mapping[str, Any]) -> Problem:
     return Problem(field, "is missing" if error["type"] == "missing" else reason)
 
 
-async def _run_with_fresh_retry(
+async def _run_with_fresh_retry[T: Shape](
     act: OperationHandler[T], call: AwsCall, parameters: T
 ) -> AwsDocument:
     """Run an operation. On NOT_FOUND, catch up with the cluster and try once more."""

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
-
 import msgspec
 from msgspec import structs
 from starlette.requests import Request
@@ -38,7 +36,6 @@ from engine.state.view import View
 from engine.state.worker_registry import Worker
 
 router = ApiRouter(prefix="/api/v1/adoptions", needs="admin:cluster", tags=["imports"])
-T = TypeVar("T")
 
 
 class _Adopt(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -217,7 +214,7 @@ async def report_crontabs(request: Request, host: str) -> Reply[CrontabReportTak
     return answer({"problems": len(status.problems)})
 
 
-async def _read(request: Request, kind: type[T]) -> T:
+async def _read[T](request: Request, kind: type[T]) -> T:
     try:
         return msgspec.json.decode(await body_of(request), type=kind)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:

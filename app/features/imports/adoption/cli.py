@@ -190,7 +190,7 @@ def restore(
         try:
             known_host = local_host(client, host)
             host = known_host or local_host(client, machine_name())
-        except (ApiError, Unreachable):
+        except ApiError, Unreachable:
             print_notice(
                 "to go back without the cluster, stop the worker first, or lines may run twice:\n"
                 "  systemctl disable --now chronos-worker\n"

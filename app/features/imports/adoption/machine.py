@@ -119,7 +119,7 @@ class _Reader:
     def _read_folder(self, folder: str) -> Iterator[CrontabFile]:
         try:
             entries = sorted((self._root / folder).iterdir())
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return
         except OSError as error:
             yield _unread(f"/{folder}", error)

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from itertools import product
-from typing import Final, TypeVar
+from typing import Final
 
 from app.features.imports.importers.crontab.job_names import job_name
 from app.features.imports.importers.crontab.matching import match_lines
@@ -15,7 +15,6 @@ from app.features.imports.importers.importer import Scope, SourceJob
 from engine.core.ids import JobId
 from engine.model.jobs.job import Document
 
-Id = TypeVar("Id")
 COMPARISONS_MAX: Final = 400
 """Beyond this many combinations, lines with the same key are paired in the order of their file."""
 
@@ -84,7 +83,7 @@ class _Pairing:
                 self.pairs[index] = unpaired[index], job_id
 
 
-def _by_key(
+def _by_key[Id](
     documents: Mapping[Id, Document], key: Callable[[JobLine], Hashable]
 ) -> dict[Hashable, dict[Id, JobLine]]:
     groups = defaultdict[Hashable, dict[Id, JobLine]](dict)

@@ -206,7 +206,7 @@ class CrontabSync:
                 await self._save_secrets(document)
                 changes = await self._update(job, document) if job else ()
                 written = job or await self._create(document)
-            except (NotReady, OutcomeUnknown):  # the worker repeats its report
+            except NotReady, OutcomeUnknown:  # the worker repeats its report
                 raise
             except Exception as error:
                 self._lines.problems.append(CrontabProblem(line.file, line.number, _reason(error)))

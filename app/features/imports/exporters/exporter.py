@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
 from engine.core.registry import Registry
 from engine.model.connection import Connection
 from engine.model.jobs.job import Job
 
-Servers: TypeAlias = Callable[[str], Connection]
+type Servers = Callable[[str], Connection]
 """Function that returns a connection by `namespace/name`, without its secrets."""
 
 

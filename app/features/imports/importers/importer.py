@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final, Literal, NamedTuple, TypeAlias
+from typing import Final, Literal, NamedTuple
 
 from app.features.imports.importers.crontab.options import CrontabOptions
 from app.features.imports.importers.files import ImportFile
@@ -25,7 +25,7 @@ ORIGIN: Final = "origin"
 """Tag with a job's name in its source system, by which a later import recognizes it."""
 ORIGIN_TAGS: Final = ("origin-host", "origin-user", ORIGIN)
 """The tags that store the fields of an `Origin`."""
-FireTimeSource: TypeAlias = Callable[[Instant, int], list[Instant]]
+type FireTimeSource = Callable[[Instant, int], list[Instant]]
 """A function that returns a given number of fire times after an instant."""
 
 

@@ -7,12 +7,12 @@ field that both changed is a conflict. This module does no I/O.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from engine.model.jobs.explicit_fields import FIELDS
 from engine.model.jobs.job import Document
 
-Path: TypeAlias = tuple[str, ...]
+type Path = tuple[str, ...]
 
 _TARGET: Final = "target"
 """Pseudo-field under which `webhook` and `dispatch` are compared, since a job has one."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec import structs
 
@@ -33,7 +33,7 @@ _REDACTED_FIELDS: Final = ("url", "headers", "auth")
 _ANOTHER: Final = "another value"
 
 
-Version: TypeAlias = tuple[Document, bool]
+type Version = tuple[Document, bool]
 """A past version of a job's document, and whether an import wrote it."""
 
 

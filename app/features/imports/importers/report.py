@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from msgspec import structs
 
@@ -54,7 +54,7 @@ _TIMING_ATTRIBUTES: Final = {
 _RECORD_PATHS: Final = {("description",), *(("tags", name) for name in ORIGIN_TAGS)}
 _TIMES_NEED_ID: Final = "its exact fire times derive from its job ID: see the job after the import"
 
-Outcome: TypeAlias = Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
+Outcome = Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
 EQUAL: Final = "equal"
 DIFFERS: Final = "differs"
 REFUSED: Final = "refused"

@@ -134,7 +134,7 @@ def takes_attachments(scheme: str) -> bool:
         done = subprocess.run(
             program(__name__, scheme), capture_output=True, timeout=TIMEOUT_S, check=True
         )
-    except (subprocess.SubprocessError, OSError):
+    except subprocess.SubprocessError, OSError:
         raise Undelivered(f"Apprise could not check whether {scheme}:// carries files") from None
     return done.stdout.strip().endswith(b"True")
 

@@ -8,7 +8,7 @@ Slack's format.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import Final
 from urllib.parse import parse_qsl, urlsplit
 
 import orjson
@@ -44,7 +44,7 @@ HOSTS: Final = {
 }
 """Chat services by the suffix of their host names."""
 
-PayloadBuilder: TypeAlias = Callable[[str, NotificationContent], tuple[str, Document]]
+type PayloadBuilder = Callable[[str, NotificationContent], tuple[str, Document]]
 """A function from an address and a notification to the URL and JSON body to post."""
 
 

@@ -7,7 +7,7 @@ request is answered immediately. See https://microsoft.github.io/debug-adapter-p
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
@@ -62,11 +62,12 @@ class _Handler(NamedTuple):
 
 
 _HANDLERS: Final[dict[str, _Handler]] = {}
-A = TypeVar("A", bound=dap_arguments.DapArguments)
-Handle = Callable[["Adapter", A], Json | None]
+type Handle[A] = Callable[[Adapter, A], Json | None]
 
 
-def _handles(command: str, kind: type[A]) -> Callable[[Handle[A]], Handle[A]]:
+def _handles[A: dap_arguments.DapArguments](
+    command: str, kind: type[A]
+) -> Callable[[Handle[A]], Handle[A]]:
     """Register the handler for a debugger request. Its return value is the response body."""
 
     def keep(run: Handle[A]) -> Handle[A]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 import yaml
 
@@ -18,7 +18,7 @@ from engine.model.jobs.job import WORKFLOW
 from engine.model.workflows.workflow_document import as_workflow
 
 Json = Mapping[str, Any]
-Path: TypeAlias = tuple[str, ...]
+type Path = tuple[str, ...]
 _CALL: Final = "<call>"
 """Placeholder in a field path for the section that describes the job's target."""
 _STEP_FIELDS: Final[Mapping[str, tuple[Path, ...]]] = {

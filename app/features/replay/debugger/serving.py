@@ -22,7 +22,7 @@ def serve_debug_session(reader: Stream, writer: Stream, connect: Connect) -> Non
                 write_message(writer, {"seq": number, **reply})
     except MalformedMessage as error:
         print_notice(str(error))
-    except (BrokenPipeError, ConnectionError):
+    except BrokenPipeError, ConnectionError:
         pass  # the editor closed the connection without a disconnect request
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 from io import BufferedIOBase
-from typing import Any, BinaryIO, Final, TypeAlias
+from typing import Any, BinaryIO, Final
 
 from engine.core.errors import ChronosError
 
 Json = dict[str, Any]
-Stream: TypeAlias = BinaryIO | BufferedIOBase
+Stream = BinaryIO | BufferedIOBase
 CONTENT_MAX: Final = 16 << 20
 LINE_MAX: Final = 1_024
 HEAD_LINES_MAX: Final = 16

@@ -7,7 +7,7 @@ from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from copy import copy
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import httpx
 import msgspec
@@ -30,7 +30,6 @@ PROBE_S: Final = 2.0
 """How often a node with an open request is probed, and how long it has to respond."""
 STATE_CODES: Final = ("CONFLICT", "NOT_FOUND")
 """Error codes about the worker's registration. Nodes that are not upgraded also return them."""
-T = TypeVar("T")
 
 
 class NoNodeAvailable(ChronosError):
@@ -107,7 +106,7 @@ class ClusterClient:
         for client in self._clients.values():
             await client.aclose()
 
-    async def call(
+    async def call[T](
         self, method: str, path: str, body: Any, answer: type[T], *, patience_s: float = 0.0
     ) -> T:
         """Send a request to the first node that can handle it, and return the decoded data.

@@ -41,7 +41,7 @@ def _kill_mode(unit: str) -> str:
         shown = subprocess.run(
             command, capture_output=True, text=True, timeout=QUERY_TIMEOUT_S, check=True
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
     return shown.stdout.strip()
 

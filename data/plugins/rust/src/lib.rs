@@ -11,7 +11,7 @@ thread_local! {
 }
 
 /// Allocates the input buffer, which is valid until the next call.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn alloc(size: usize) -> *mut u8 {
     GIVEN.with_borrow_mut(|room| {
         room.resize(size, 0);
@@ -20,7 +20,7 @@ pub extern "C" fn alloc(size: usize) -> *mut u8 {
 }
 
 /// Returns the result's address and length, packed into one integer.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn answer(_at: *const u8, size: usize) -> u64 {
     let said = GIVEN.with_borrow(|room| judge(&room[..size]));
     let Some(said) = said else { return 0 };

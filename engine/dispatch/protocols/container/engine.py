@@ -160,7 +160,7 @@ class Engine:
             timeout=_timeout(START_S),
         )
 
-    async def copy_out(self, container: str, path: str) -> AsyncGenerator[bytes, None]:
+    async def copy_out(self, container: str, path: str) -> AsyncGenerator[bytes]:
         """Stream a tar archive of a folder in a container, which need not be running."""
         url, timeout = f"{self._version}/containers/{container}/archive", _timeout(START_S)
         async with self._request("GET", url, params={"path": path}, timeout=timeout) as response:
@@ -299,7 +299,7 @@ class Engine:
 
     async def log(
         self, container: str, since: int = 0, *, follows: bool = False, stderr: bool = True
-    ) -> AsyncGenerator[Entries, None]:
+    ) -> AsyncGenerator[Entries]:
         """Stream a container's output from a Unix time on. With `follows`, until it exits."""
         path = f"{self._version}/containers/{container}/logs"
         params = {"follow": follows, "stdout": True, "stderr": stderr, "timestamps": True}

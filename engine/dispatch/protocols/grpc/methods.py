@@ -6,7 +6,7 @@ import asyncio
 from base64 import b64decode
 from collections.abc import Iterable, Iterator
 from functools import partial
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 import grpc
 from google.protobuf.descriptor import Descriptor, MethodDescriptor
@@ -38,7 +38,7 @@ INLINE_MAX: Final = 16 * 1024
 DENIED_CODES: Final = (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
 _DESCRIPTORS_HINT: Final = "add the service's descriptors to the connection"
 
-Metadata: TypeAlias = tuple[tuple[str, Any], ...]
+type Metadata = tuple[tuple[str, Any], ...]
 
 
 class Reflection(NamedTuple):
@@ -89,7 +89,7 @@ class Method:
                     return (
                         convert() if len(data) <= INLINE_MAX else await asyncio.to_thread(convert)
                     )
-                except (Error, TypeError):
+                except Error, TypeError:
                     if not types.missing:
                         raise
                 await self._add_type(types.missing, reflection)
@@ -128,7 +128,7 @@ async def find_method(reflection: Reflection, name: str, descriptors: str) -> Me
     try:
         pool = _pool_of(files)
         method = pool.FindServiceByName(service).methods_by_name.get(short)
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         reason = f"the gRPC descriptors do not include {service} or the files that it imports"
         raise Refusal(
             f"{reason}; generate them with protoc --include_imports", is_final=True

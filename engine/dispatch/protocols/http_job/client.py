@@ -175,7 +175,7 @@ def field_of(content: bytes, path: str) -> Any:
     """
     try:
         value = json.loads(content)  # it accepts NaN, which Python servers write
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     for name in path.split("."):
         if isinstance(value, list):

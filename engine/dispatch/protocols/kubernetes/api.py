@@ -7,7 +7,7 @@ import os
 from base64 import b64encode
 from collections.abc import AsyncGenerator, AsyncIterator, Coroutine
 from contextlib import asynccontextmanager, nullcontext, suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import httpx
 import msgspec
@@ -34,8 +34,6 @@ WATCH_S: Final = 10
 ERROR_CHARS_MAX: Final = 1_000
 QUOTA_EXCEEDED: Final = "exceeded quota"
 """Text of a Forbidden error that is temporary, because other Jobs will free the quota."""
-
-T = TypeVar("T")
 
 
 class NotFound(Refusal):
@@ -94,7 +92,7 @@ class Api:
 
     async def watch(
         self, path: str, version: str, selector: str
-    ) -> AsyncGenerator[tuple[str, Json], None]:
+    ) -> AsyncGenerator[tuple[str, Json]]:
         """Yield the type and object of a collection's changes after a version, for a while."""
         query = {
             "watch": "true",
@@ -113,7 +111,7 @@ class Api:
 
     async def log(
         self, path: str, query: dict[str, str], *, follows: bool
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         """Stream a log. With `follows`, that continues while its container writes."""
         query = query | {"follow": str(follows).lower()}
         timeout = httpx.Timeout(CALL_S, read=SILENCE_S if follows else CALL_S)
@@ -194,7 +192,7 @@ class Api:
         if not sending.cancelled() and sending.exception() is None:
             self._start_task(sending.result().aclose())
 
-    def _start_task(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def _start_task[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)

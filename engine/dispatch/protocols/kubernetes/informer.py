@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import aclosing, contextmanager
-from typing import Final, TypeAlias
+from typing import Final
 
 from engine.core.supervisor import spawn
 from engine.dispatch.protocols.kubernetes.api import Api, Expired
@@ -20,7 +20,7 @@ PAGE: Final = 250
 FOLLOWED_LOGS_MAX: Final = 100
 """How many logs of a cluster are streamed at once. The others are read at intervals."""
 
-Listener: TypeAlias = Callable[[Json, bool], None]
+type Listener = Callable[[Json, bool], None]
 """Receives an object, and whether it was deleted."""
 
 

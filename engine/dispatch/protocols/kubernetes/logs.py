@@ -93,7 +93,7 @@ class PodLogs:
         request = self._request
         return StdoutBuffer(request.secrets.values()) if request.execution.captures_output else None
 
-    async def _open(self, log: Log, since: int, *, follows: bool) -> AsyncGenerator[Entries, None]:
+    async def _open(self, log: Log, since: int, *, follows: bool) -> AsyncGenerator[Entries]:
         query = {"container": log.container, "timestamps": "true"}
         if since:
             query["sinceTime"] = f"{datetime.fromtimestamp(since, UTC):%Y-%m-%dT%H:%M:%SZ}"

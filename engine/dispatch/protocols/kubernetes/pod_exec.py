@@ -29,7 +29,7 @@ class ScriptFailed(Refusal):
 
 async def run_script(
     api: Api, pod_path: str, container: str, script: str, stdin: AsyncIterator[bytes] | None = None
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     """Yield a script's standard output.
 
     Raises:
@@ -77,7 +77,7 @@ class _Session:
         while not json_object(self._status):
             try:
                 data = await self._read(sending)
-            except (httpcore.NetworkError, httpcore.TimeoutException):
+            except httpcore.NetworkError, httpcore.TimeoutException:
                 return
             if not data:
                 return

@@ -89,7 +89,7 @@ class WorkspaceRun(KubernetesRun):
 
     def _run(
         self, script: str, stdin: AsyncIterator[bytes] | None = None, container: str = HOLDER
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         assert self._pod is not None
         return run_script(
             self._api, f"{self._core}/pods/{self._pod.name}", container, script, stdin
@@ -211,7 +211,7 @@ async def _once(data: bytes) -> AsyncIterator[bytes]:
     yield data
 
 
-async def _joined(stream: AsyncGenerator[bytes, None]) -> bytes:
+async def _joined(stream: AsyncGenerator[bytes]) -> bytes:
     data = bytearray()
     async with aclosing(stream):
         async for part in stream:

@@ -141,7 +141,7 @@ class MysqlClient(SqlSession):
             row = decode() if table.has_capacity or collector else ()
             table.add([None if cell is None else _text(cell) for cell in row])
             if collector:
-                collector.add(names, [*map(_value, row, types)])
+                collector.add(names, [*map(_value, row, types, strict=False)])
         return table.reply()._replace(output=typed.step_output() if typed else "")
 
     async def _configure_session(self, options: Options, request: Request) -> None:
@@ -188,7 +188,7 @@ class MysqlClient(SqlSession):
 def _value(cell: Any, column_type: int) -> Any:
     try:
         return json.loads(cell) if column_type == FIELD_TYPE.JSON and cell else json_value(cell)
-    except (TypeError, ValueError, RecursionError):  # such as a TIME, which is a duration
+    except TypeError, ValueError, RecursionError:  # such as a TIME, which is a duration
         return _text(cell)
 
 

@@ -251,7 +251,7 @@ class _TypedRows(RowCollector):
         try:
             loader = self._transformer.get_loader(result.ftype(column), Format.TEXT)
             return json_value(loader.load(data))
-        except (Error, TypeError, ValueError, NotImplementedError, RecursionError):
+        except Error, TypeError, ValueError, NotImplementedError, RecursionError:
             return data.decode()  # such as an interval, a range or the date `infinity`
 
 

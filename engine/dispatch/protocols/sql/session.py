@@ -49,8 +49,7 @@ class SqlSession(ABC):
             return await asyncio.shield(statement)
         except asyncio.CancelledError:
             if self.is_sent:
-                # Before Python 3.11.3, timeouts do not work in a task that is being cancelled.
-                await asyncio.create_task(self._confirm_end(statement, request))
+                await self._confirm_end(statement, request)
             if statement.done() and not statement.cancelled() and not statement.exception():
                 return statement.result()
             raise

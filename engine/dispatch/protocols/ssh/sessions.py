@@ -6,7 +6,7 @@ import asyncio
 import signal
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from asyncssh import Error, SSHClientChannel, SSHClientConnection, SSHClientSession
 
@@ -33,7 +33,7 @@ _INCOMPLETE: Final = unavailable(
     "redirect the output of background processes"
 )
 
-SshConnector: TypeAlias = Callable[[], Awaitable[SSHClientConnection]]
+type SshConnector = Callable[[], Awaitable[SSHClientConnection]]
 
 
 class Session(SSHClientSession[bytes]):
@@ -71,7 +71,7 @@ class Session(SSHClientSession[bytes]):
             if not self._finished.is_set():
                 self._timed_out = True
                 self._channel.write_eof()
-                with suppress(TimeoutError):  # `asyncio.timeout` fails here before Python 3.11.3
+                with suppress(TimeoutError):
                     await asyncio.wait_for(self._finished.wait(), grace_s + KILL_WAIT_S)
                 if self._status is None and not self._signal:
                     self._error = UNCONFIRMED_SUFFIX

@@ -124,7 +124,7 @@ async def shim_has_exited(folder):
         try:
             with open(f"/proc/{int((folder / 'paused').read_text())}/stat") as stat:
                 return stat.read().rpartition(") ")[2].startswith("Z")
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             return True
 
     await asyncio.sleep(0)

@@ -298,7 +298,7 @@ def _is_running(file: Path) -> bool:
     """Return whether the process whose PID is in `file` exists and is not a zombie."""
     try:
         status = Path(f"/proc/{file.read_text().strip()}/stat").read_text()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
     return status.rpartition(")")[2].split()[0] != "Z"
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from engine.core.errors import Problem
 
-Kind: TypeAlias = Literal["system", "user"]
+Kind = Literal["system", "user"]
 """A system crontab names a user before each command. A user's crontab does not."""
 
 PLACEHOLDER: Final = re.compile(r"\{([^{}]*)\}")

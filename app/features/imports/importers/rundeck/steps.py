@@ -76,7 +76,7 @@ class StepConverter:
             else:
                 code = self._code(step, as_file=True)
                 run = with_error_handler(code, handler_code, recovers=recovers)
-        options = script_of(run) | {"env": self._context.environment(run)}
+        options: dict[str, Any] = script_of(run) | {"env": self._context.environment(run)}
         return Step(*self._place.step(options.pop("run"), options))
 
     def _code(self, step: SourceFields, *, as_file: bool = False) -> str:

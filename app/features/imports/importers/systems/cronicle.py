@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from app.features.imports.importers.attempts import retry_policy_of, timeout_of, timeout_remarks
 from app.features.imports.importers.content_type import content_type_differences
@@ -251,7 +251,7 @@ def _script(
     if user and options.place.connection:
         differs.append(f"runs as the connection's user, whereas Cronicle runs it as {user}")
     env = {name: str(value) for name, value in (plugin.whole("env") or {}).items()}
-    command_options = script_of(script) | {
+    command_options: dict[str, Any] = script_of(script) | {
         "directory": str(plugin.get("cwd") or ""),
         "env": environment_of(env, options.secrets),
         "user": user,

@@ -100,7 +100,7 @@ def _convert_cronjob(item: Document, options: ImportOptions) -> SourceJob:
         timezone, text = prefixed.groups()
     try:
         manifest = _manifest(spec.section("jobTemplate"), space, short_name, options.secrets)
-    except (AttributeError, KeyError, IndexError, TypeError):
+    except AttributeError, KeyError, IndexError, TypeError:
         hint = "export the complete CronJob with kubectl get cronjobs -A -o yaml"
         return refused_job(name, "has no containers in its job template", hint, schedule)
     if fields := [*dict.fromkeys(_fields_without_text(manifest))]:
