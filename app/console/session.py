@@ -147,7 +147,8 @@ class Console:
             params.pop(name, None)
         if st.session_state.get(SHOWN, ("",))[0] == page:  # it must drop its other filters too
             st.session_state[SHOWN] = page, None
-        _release_params(params)
+        # Streamlit would carry the parameters of the widgets that are shown to the next page.
+        _release_params({*params, *st.query_params}.difference(SIDEBAR_PARAMS))
         st.switch_page(self._pages[page], query_params=params)
 
     def link(self, label: str, page: str, **params: str) -> None:
