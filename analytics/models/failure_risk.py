@@ -27,8 +27,8 @@ FOLDS: Final = 5
 FIRST_SHARE: Final = 0.4
 CALIBRATION_SHARE: Final = 0.25
 CALIBRATION_EVENTS_MIN: Final = 5
-INVERSE_REGULARIZATION: Final = 1.0
-"""Inverse regularization strength (scikit-learn's C)."""
+REGULARIZATION: Final = 1.0
+"""The strength of the L2 penalty."""
 SKILL_MIN: Final = 0.03
 """Minimum relative improvement of the Brier score over that of the base rate."""
 MIN_STANDARD_ERRORS: Final = 1.0
@@ -189,7 +189,7 @@ def _fit_uncalibrated(table: Floats, happened: Bools) -> Weights:
     centre = table.mean(axis=0)
     from sklearn.linear_model import LogisticRegression  # slow import, only needed for training
 
-    model = LogisticRegression(C=INVERSE_REGULARIZATION, max_iter=300)
+    model = LogisticRegression(alpha=REGULARIZATION, max_iter=300)
     with warnings.catch_warnings():
         # Ignore convergence warnings: the weights are validated like any others.
         warnings.simplefilter("ignore")
@@ -209,7 +209,7 @@ def _platt(logits: Floats, happened: Bools) -> tuple[float, float]:
     """
     from sklearn.linear_model import LogisticRegression  # slow import
 
-    model = LogisticRegression(C=1.0).fit(logits[:, None], happened)
+    model = LogisticRegression(alpha=1.0).fit(logits[:, None], happened)
     slope = float(model.coef_[0][0])
     return (slope, float(model.intercept_[0])) if slope > 0 else (1.0, 0.0)
 
