@@ -39,6 +39,7 @@ getting-started/pipeline-tutorial:
   setup: |
     mkdir sales && cp "$TEST_DATA"/../../data/demo/sales/{sales,revenue,feed}.py sales
     sed -i -e "1i import site; site.addsitedir('$(python -c 'import site; print(site.getsitepackages()[0])')')" -e '/^# /d' sales/sales.py
+    python -c 'import sysconfig; print(sysconfig.get_python_version())' > sales/.python-version
   settings: {dispatcher: {commands: {modes: [host]}}}
   replace:
     "chronosctl repair sales --date 2026-12-31": chronosctl repair sales --date 2026-12-31 --yes

@@ -24,7 +24,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
 
 def log_in(page: Page, user: str) -> None:
     page.get_by_role("link", name="Log in with localhost").click()
-    page.get_by_role("button", name=user, exact=True).click()  # on the provider's page
+    page.get_by_role("button", name=f"Authorize as {user}").click()  # on the provider's page
 
 
 def test_provider_group_grants_a_role(console: str, private_page: Page) -> None:

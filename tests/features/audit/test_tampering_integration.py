@@ -236,7 +236,7 @@ async def test_an_old_erasure_verifies_once_its_records_are_accepted(tmp_path):
         assert [*node.keeper.alarms()] == []
         verified, reason = node.keeper.status()
         assert (verified, reason[:27]) == (None, "1 record cannot be verified")
-        assert "of 1 record from an earlier release: 6-0" in str(node.verify().unverified)
+        assert "of 1 record from an earlier release: 7-0" in str(node.verify().unverified)
         accepted = tuple(map(astuple, node.keeper.unproven_blanks()))
         nodes.apply(ResolveAuditAlarm(reason="reviewed", accepted=accepted))
         await nodes.look()

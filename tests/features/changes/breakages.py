@@ -209,6 +209,7 @@ flow = Pipeline(
     schedule="0 0 * * *",
     covers="previous-day",
     labels=<labels>,
+    renamed_from=None,
 )
 
 

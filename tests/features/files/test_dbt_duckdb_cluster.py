@@ -9,7 +9,8 @@ from tests.kit.projects import Project, nodes_with_commands
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
 
 FILES = {
-    "requirements.txt": "dbt-core==1.9.11\ndbt-duckdb==1.9.6\n",
+    ".python-version": "3.14\n",
+    "requirements.txt": "dbt-core==1.12.8\ndbt-duckdb==1.12.0\n",
     "dbt_project.yml": "name: shop\nprofile: shop\nflags: {send_anonymous_usage_stats: false}\n",
     "profiles.yml": "shop: {target: dev, outputs: {dev: {type: duckdb, path: shop.duckdb}}}\n",
     "models/nights.sql": """

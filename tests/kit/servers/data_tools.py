@@ -2,12 +2,12 @@
 
 from tests.kit.servers.pypi import environment
 
-PACKAGES = ("dbt-core==1.9.11", "dbt-postgres==1.9.1", "papermill==2.7.0", "ipykernel==7.4.0")
+PACKAGES = ("dbt-core==1.12.8", "dbt-postgres==1.11.0", "papermill==2.7.0", "ipykernel==7.4.0")
 
 
 def programs():
     """Return the folder that has their programs."""
-    return environment("data-tools-dbt-1.9.11-papermill-2.7.0", PACKAGES)
+    return environment("data-tools-dbt-1.12.8-papermill-2.7.0", PACKAGES)
 
 
 if __name__ == "__main__":
