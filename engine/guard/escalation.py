@@ -103,7 +103,10 @@ def access_granted_by(
         access = _access(known, granted, before - now, within=owner)
         yield GrantedAccess(access, owner, delegated_namespace(key))
         return
-    yield GrantedAccess(_access(known, now - before, before - now))
+    # Each holder is judged alone, or a denial for one member would hide what another gains.
+    added, removed = _by_holder(now - before), _by_holder(before - now)
+    for holder in sorted(added | removed):
+        yield GrantedAccess(_access(known, added.get(holder, ()), removed.get(holder, ())))
     if kind == "user" and is_opened:
         yield GrantedAccess(_access(known, bindings_of(known, name, now)), name)
 
@@ -128,6 +131,13 @@ def bindings_of(known: StateLookup, person: str, direct: frozenset[Binding]) -> 
     return direct.union(
         *({binding for binding in team if binding.holder == person} for team in teams)
     )
+
+
+def _by_holder(bindings: Iterable[Binding]) -> dict[str, list[Binding]]:
+    grouped: dict[str, list[Binding]] = {}
+    for binding in bindings:
+        grouped.setdefault(binding.holder, []).append(binding)
+    return grouped
 
 
 def _access(

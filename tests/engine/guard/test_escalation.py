@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
@@ -91,3 +92,19 @@ def test_no_change_grants_more_than_its_author_has(
             )
             new = after.access_of_key(spec).namespaces_with(permission)
             assert not new.except_for(old).except_for(author_scope), f"the key got {permission}"
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [({}, {"bob": "viewer", "eve": "blind"}), ({"bob": "blind"}, {"eve": "blind"})],
+    ids=["a role is given", "a denial is lifted"],
+)
+def test_a_denial_for_one_member_does_not_hide_what_another_gains(before, after):
+    view = FakeView(
+        {
+            ("role", "blind"): {"denied": ["job:read"]},
+            ("team", "t"): {"namespaces": ["a"], "members": before},
+        }
+    )
+    grants = access_granted_by(view, "team", "t", {"namespaces": ["a"], "members": after})
+    assert any(grant.access.namespaces_with("job:read") for grant in grants)
