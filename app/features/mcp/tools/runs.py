@@ -113,7 +113,7 @@ class Fact(Part):
     """A recorded event that helps explain why a job did or did not run."""
 
     at: str
-    words: str
+    summary: str
 
 
 class Reason(Part):
@@ -121,7 +121,7 @@ class Reason(Part):
 
     at: str
     verdict: str
-    words: str
+    summary: str
     execution_id: str = ""
     facts: list[Fact]
     before: str | None = Field(None, description="The job's last fire time before that time.")
