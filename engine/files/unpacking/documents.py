@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator
 from importlib.util import find_spec
 from typing import IO, TYPE_CHECKING, Any, Final
@@ -10,6 +11,8 @@ from engine.files.unpacking.signatures import Format, Unsearchable
 
 if TYPE_CHECKING:
     from pypdf import PdfReader
+
+logging.getLogger("pypdf").setLevel(logging.ERROR)  # it warns about each embedded font
 
 BATCH_ROWS: Final = 4_096
 BUFFER_BYTES: Final = 1 << 20
