@@ -31,7 +31,7 @@ async def test_a_gap_that_no_peer_fills_ends_in_an_alarm(
         history=history,
         feed=HistoryFeed(history, peers=list),
         keyring=Keyring(tmp_path / "keys"),
-        view=SimpleNamespace(applied_index=0),
+        view=SimpleNamespace(applied_index=0, is_migrated=True),
         raft=SimpleNamespace(status=lambda: raft),
     )
     state = catch_up.CatchUp(node, Supervisor())

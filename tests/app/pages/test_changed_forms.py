@@ -185,7 +185,9 @@ def test_a_url_is_not_saved_as_the_next_missing_connection(module_pages: Pages) 
     at = module_pages.open_part("imports.missing_connections", "add_button", missing)
     fill(press(at, "Add connection"), {"URL ∗": "ssh://host-of-a"}).run()
     del missing[0]
-    assert_dropped(press(at, "Save"))
+    next(button for button in at.button if button.label == "Save").click()
+    # The click arrives with a run of the whole page. Alone, it would run only the dialog.
+    assert_dropped(at._run(at._tree.get_widget_states(), timeout=90))
     assert "b" not in [connection["name"] for connection in module_pages.client.connections.list()]
 
 

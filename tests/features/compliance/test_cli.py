@@ -45,7 +45,7 @@ def test_every_format_shows_the_same_statuses(
         written = run("access", "compliance", "pci_dss", "--check", "-f", str(file))
         assert (written.exit_code, totals in written.stdout) == (1, True), written.output
     text = "".join(page.extract_text() for page in pypdf.PdfReader(files["pdf"]).pages)
-    cells = re.findall(r"^(\d+\.\d+\.\d+)\n.*?^(passed|failed|unknown)$", text, re.M | re.S)
+    cells = re.findall(r"^(\d+\.\d+\.\d+)\s.*?\b(passed|failed|unknown)\b", text, re.M | re.S)
     assert cells == statuses
     assert text.count("Needs manual evidence") == result["manual"]
     sheet = openpyxl.load_workbook(files["xlsx"]).worksheets[-1]

@@ -9,8 +9,13 @@ from tests.kit.projects import Project, nodes_with_commands
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
 
 FILES = {
-    ".python-version": "3.14\n",
-    "requirements.txt": "dbt-core==1.12.8\ndbt-duckdb==1.12.0\n",
+    "pyproject.toml": """
+        [project]
+        name = "shop"
+        version = "1"
+        requires-python = ">=3.11,<3.14"
+        dependencies = ["dbt-core==1.11.17", "dbt-duckdb==1.11.1"]
+    """,
     "dbt_project.yml": "name: shop\nprofile: shop\nflags: {send_anonymous_usage_stats: false}\n",
     "profiles.yml": "shop: {target: dev, outputs: {dev: {type: duckdb, path: shop.duckdb}}}\n",
     "models/nights.sql": """

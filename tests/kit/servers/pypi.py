@@ -7,7 +7,7 @@ import sys
 from tests.kit.programs import CACHE, require
 
 
-def environment(name, packages):
+def environment(name, packages, python=sys.executable):
     """Return the `bin` folder of a virtual environment, installing its packages if needed."""
     require(True, f"{' and '.join(packages)}, which are downloaded")
     folder = CACHE / name
@@ -16,7 +16,7 @@ def environment(name, packages):
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests run in several processes
         if not (folder / "complete").exists():
             uv = [sys.executable, "-m", "uv", "--quiet", "--no-config"]
-            subprocess.run([*uv, "venv", "--clear", "--python", sys.executable, folder], check=True)
+            subprocess.run([*uv, "venv", "--clear", "--python", python, folder], check=True)
             subprocess.run([*uv, "pip", "install", "--python", folder, *packages], check=True)
             (folder / "complete").touch()
     return folder / "bin"
