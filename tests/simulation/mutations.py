@@ -438,7 +438,11 @@ def _repairs_ignore_open_runs(stack: contextlib.ExitStack) -> None:
 
 def _only_latest_upstream(stack: contextlib.ExitStack) -> None:
     original = dependencies.required_work
-    _swap(stack, dependencies, "required_work", lambda *arguments: original(*arguments)[-1:])
+
+    def latest_only(*arguments, **options):
+        return original(*arguments, **options)[-1:]
+
+    _swap(stack, dependencies, "required_work", latest_only)
 
 
 def _no_previous_work(stack: contextlib.ExitStack) -> None:

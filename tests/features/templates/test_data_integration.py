@@ -161,7 +161,13 @@ def dbt_results(project, run):
 
 
 SHOP = {
-    "requirements.txt": "\n".join(name for name in data_tools.PACKAGES if name.startswith("dbt")),
+    "pyproject.toml": f"""
+        [project]
+        name = "shop"
+        version = "1"
+        requires-python = ">=3.11,<3.14"
+        dependencies = {[name for name in data_tools.PACKAGES if name.startswith("dbt")]}
+    """,
     "packages.yml": "packages: [{local: helpers}]",
     "helpers/dbt_project.yml": "name: helpers",
     "helpers/macros/day.sql": "{% macro day() %}'{{ var('day') }}'::date{% endmacro %}",
@@ -201,7 +207,7 @@ def test_a_past_day_builds_its_own_batch_of_a_microbatch_model(project, pg):
     config += f", event_time='at', batch_size='day', begin='{DAY}'"
     days = f"generate_series('{DAY}'::timestamptz - interval '3 days', now(), '1 day') AS at"
     models = {
-        "requirements.txt": SHOP["requirements.txt"],
+        "pyproject.toml": SHOP["pyproject.toml"],
         "models/events.sql": "{{ config(event_time='at') }} select at from " + days,
         "models/daily.sql": "{{ config(" + config + ") }} select at from {{ ref('events') }}",
     }

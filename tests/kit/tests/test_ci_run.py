@@ -23,7 +23,7 @@ def ci_run(root, *arguments, failing="nothing"):
         (root / program).chmod(0o755)
     done = subprocess.run(
         [require_program("bash"), root / ".ci/run", *arguments],
-        env={"PATH": f"{root / 'bin'}:{os.defpath}", "FAILING": failing},
+        env={"PATH": f"{root / 'bin'}:{os.defpath}", "FAILING": failing, "PYTHON": "python3"},
         capture_output=True,
         text=True,
         check=False,
