@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import os
 import socketserver
+import threading
 from collections.abc import Iterator
 
 import pytest
@@ -63,6 +64,23 @@ def pytest_configure(config):
     """
     if hasattr(config, "workerinput"):
         os.setsid()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def one_fork_at_a_time():
+    """Let the Raft members that share a test's process take turns to fork for their snapshots.
+
+    Once any test has used `filelock`, its audit hook refuses two forks that overlap.
+    """
+    fork, turn = os.fork, threading.Lock()
+
+    def fork_in_turn():
+        with turn:
+            return fork()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(os, "fork", fork_in_turn)
+        yield
 
 
 @pytest.hookimpl(wrapper=True)
