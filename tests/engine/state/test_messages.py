@@ -359,5 +359,7 @@ def test_each_workflow_of_a_request_needs_the_permissions_of_its_own_steps(machi
 
 
 def test_saving_and_deleting_accounts_are_both_checked_for_escalation(machine):
-    command = ApplyResources(save=(draft("team//new"),), delete=("team//old",))
+    team = {"namespaces": ["a"], "members": {"ann": "viewer"}}
+    machine.ok(ApplyResources(save=(draft("team//old", **team),)))
+    command = ApplyResources(save=(draft("team//new", **team),), delete=("team//old",))
     assert len([*command.granted_access(machine.view)]) == 2
