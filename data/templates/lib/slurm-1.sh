@@ -134,15 +134,31 @@ attach() {
 share() {
   local original=${!1:-} name
   [ -d "$original" ] || return 0
-  rm -rf "${folder:?}/$2" && cp -R "$original" "$folder/$2" || return 1
+  rm -rf "${folder:?}/$2" && cp -R --preserve=mode,timestamps "$original" "$folder/$2" || return 1
   for name in $(compgen -e); do export "$name=${!name//"$original"/"$folder/$2"}"; done
 }
+
+# Prints each path below the current folder, after what a change would alter.
+list_paths() {
+  find . -mindepth 1 -type d -printf 'folder %p\0' -o -printf '%m:%s:%T@ %p\0' | LC_ALL=C sort -z
+}
+
+# Repeats in the attempt's working folder what the job has done to its copy. The other files stay,
+# because they may have been edited since the job was submitted.
+return_changes() (
+  [ -d "${CHRONOS_CODE:-}" ] && [ -e "$folder/paths-before" ] || exit 0
+  cd "$folder/code" && list_paths >"$folder/paths-after" || exit
+  compare() { LC_ALL=C comm -z "$1" "$folder/paths-before" "$folder/paths-after" | cut -zd' ' -f2-; }
+  compare -23 | (cd "$CHRONOS_CODE" && xargs -0r rm -rf --) &&
+    compare -13 | tar --null --no-recursion -cf - -T - | tar -xpf - --no-same-owner -C "$CHRONOS_CODE"
+)
 
 # Prints the ID of a new job. It is held, so that it cannot run before that ID is recorded.
 submit() (
   share CHRONOS_CODE code && share CHRONOS_UPSTREAM upstream && share CHRONOS_FILES files || exit
   export CHRONOS_OUTPUT=$folder/values
   cd "${CHRONOS_CODE:-$SHARED_DIRECTORY}" || exit # this becomes the job's SLURM_SUBMIT_DIR
+  if [ -d "${CHRONOS_CODE:-}" ]; then list_paths >"$folder/paths-before" || exit; fi
   sbatch --no-requeue "${options[@]}" --parsable --hold --job-name="$job_name" \
     --chdir="$PWD" --open-mode=append \
     --output="${folder//%/%%}/output" --error="${folder//%/%%}/output" \
@@ -294,7 +310,9 @@ collect_results() {
   if [ -d "$folder/files" ] && [ -d "${CHRONOS_FILES:-}" ]; then
     cp -R "$folder/files/." "$CHRONOS_FILES" || fail "the files of Slurm job $job_id cannot be copied"
   fi
-  rm -rf "$folder/code" "$folder/upstream"
+  # The copy of the code stays, in case this attempt is lost and the next one must return its files.
+  return_changes || fail "the working folder of Slurm job $job_id cannot be copied"
+  rm -rf "$folder/upstream"
   touch "$run_folder/ended"
 }
 

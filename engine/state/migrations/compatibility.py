@@ -15,6 +15,7 @@ from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.migrations.behaviors import Behavior
+from engine.state.migrations.slurm_scripts import EDITED_SLURM_SCRIPT
 from engine.state.state import State, UpgradeNotice
 
 CHANGES: Final[dict[str, str]] = {
@@ -24,6 +25,10 @@ CHANGES: Final[dict[str, str]] = {
     Behavior.APPROVERS_BY_CLIENT_NAME: "approvers must name a service as client:NAME",
     Behavior.CRONJOB_DECIDES_RETRIES: "its retry_policy applies on top of the CronJob's retries",
     Behavior.OLD_MANUAL_SUCCESS_COUNTS: "each run needs a new success of a @manually upstream job",
+    EDITED_SLURM_SCRIPT: (
+        "files beside its code should now last, but its edited Slurm script deletes them, so take "
+        "the template's script again"
+    ),
 }
 """What changes for a job that loses a behavior without an equivalent."""
 

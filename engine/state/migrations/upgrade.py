@@ -7,6 +7,7 @@ from engine.state.migrations.compatibility import remove_compatibility
 from engine.state.migrations.conversion import convert_records
 from engine.state.migrations.fleet_pushes import convert_pushes
 from engine.state.migrations.incidents import convert_incidents
+from engine.state.migrations.slurm_scripts import repair_slurm_scripts
 from engine.state.migrations.stored_jobs import convert_stored_jobs, mark_stored_jobs
 from engine.state.state import State
 
@@ -22,6 +23,7 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
     # These find nothing to do if the level drops and rises again.
     if rules.has_only_current_records and not state.rules.has_only_current_records:
         remove_compatibility(state)
+        repair_slurm_scripts(state)
         _convert_queries(state)
         convert_incidents(state)
         convert_pushes(state)

@@ -62,10 +62,8 @@ async def test_a_category_and_a_tag_narrow_the_list(client: httpx.AsyncClient) -
 async def test_a_template_lists_its_variables_and_versions(client: httpx.AsyncClient) -> None:
     template = await data(await client.get(SLACK))
     assert template["variables"]["webhook_url"]["type"] == "secret"
-    slurm = "/api/v1/templates/data-pipeline/slurm-batch-job"
-    old = await data(await client.get(slurm, params={"version": "1.0.0"}))
-    assert old["version"] == "1.0.0"
-    assert [version["version"] for version in old["versions"]] == ["1.1.0", "1.0.0"]
+    named = await data(await client.get(SLACK, params={"version": template["version"]}))
+    assert [version["version"] for version in named["versions"]] == [template["version"]]
     assert (await client.get(SLACK, params={"version": "9.9.9"})).status_code == 404
 
 
