@@ -1,7 +1,6 @@
 """Aggregates any number of points to a chart of bounded size, in DuckDB.
 
-Single runs are drawn as dots. Runs that would overlap share a dot, but a failed run shares it only
-with other failures, so every failure and every outlier is visible.
+A view of runs and a user's SQL both compile to a query with one row for each point.
 """
 
 # ruff: noqa: S608  # users' text is quoted
@@ -16,7 +15,6 @@ from typing import Any, Final
 
 from analytics.charts.bins import bin_label, histogram_edges, time_step
 from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR, series_colors
-from analytics.charts.units import format_cell
 from analytics.reports.document import Band, Chart, Dots, Shape
 from engine.core.english import WEEKDAYS, counted
 from engine.model.parameter import quote_literal
@@ -43,21 +41,61 @@ STATISTICS: Final = {
     "p95": "quantile_cont(value, 0.95)",
     "max": "max(value)",
     "total": "sum(value)",
+    "min": "min(value)",
+    "count": "count(*)",
 }
 HOURS: Final = tuple(f"{hour:02}:00" for hour in range(24))
 DAYS: Final = tuple(day.title() for day in WEEKDAYS)
-_MONDAY: Final = datetime.fromisoformat("2000-01-03")
+MONDAY: Final = datetime.fromisoformat("2000-01-03")
 """The time from which DuckDB's `time_bucket` counts."""
 
 Rows = Sequence[Sequence[Any]]
 RunSql = Callable[[str], Rows]
+"""Runs a query, and returns its rows as JSON values."""
 
 
 class Aggregator:
-    """Draws the points of one query. Creating it already runs a query, so that `count` is known.
+    """Groups the points of a query, whose heights are in the column `value`.
 
     Args:
-        run: runs a query, and returns its rows as JSON values.
+        series: the SQL for the columns that identify a point's series.
+        order: the SQL for the order of the rows of `values`.
+
+    Attributes:
+        sql: the query for the last `values`.
+    """
+
+    def __init__(self, run: RunSql, points: str, series: Sequence[str], order: str = "ALL"):
+        self._run, self._series, self._order, self.sql = run, series, order, points
+        self._select = f"WITH points AS NOT MATERIALIZED (\n{points}\n)\nSELECT "
+
+    def select(self, clauses: str) -> Rows:
+        """Run a `SELECT` that can read the table `points`."""
+        return self._run(self._select + clauses)
+
+    def values(self, x: str, value: str, cell: str = "1") -> Rows:
+        """Return `(x, *series, value)` for each x, or for each `cell` if x is an aggregate."""
+        keys = [*filter(None, (x, *self._series))]
+        groups = ", ".join([cell, *map(str, range(2, len(keys) + 1))])
+        source = f"FROM points\nGROUP BY {groups}\nORDER BY {self._order}"
+        self.sql = f"{self._select}{', '.join(keys)},\n  {value}\n{source}"
+        return self._run(self.sql)
+
+    def bins(self, column: str, edges: Sequence[float], unit: str) -> tuple[list[str], Rows]:
+        """Return the labels of a histogram's bins, and the `values` that count their points."""
+        labels = {low: bin_label(low, high, unit) for low, high in pairwise(edges)}
+        cases = (f"\n  WHEN {column} < '{b}' THEN '{a}'::DOUBLE" for a, b in pairwise(edges))
+        rows = self.values(f"CASE{''.join(cases)}\nEND AS bin_start", "count(*) AS value")
+        return [*labels.values()], [(labels[low], *rest) for low, *rest in rows]
+
+
+class ViewAggregator(Aggregator):
+    """Draws the runs of a view. Creating it already runs a query, so that `count` is known.
+
+    Single runs are drawn as dots. Runs that would overlap share a dot, but a failed run shares it
+    only with other failures, so every failure and every outlier is visible.
+
+    Args:
         points: a query with the columns `value`, `series` and `is_previous`. Depending on the type
             of chart, it also needs `job_id`, `time`, `local_start`, `against` and
             `is_failure`.
@@ -66,19 +104,17 @@ class Aggregator:
         groups_max: the number of groups to show.
 
     Attributes:
-        sql: the query for the values of the last chart.
         groups: the groups that are shown, in order.
     """
 
     def __init__(self, run: RunSql, points: str, measure: Measure, by: str, groups_max: int):
-        self._run, self._measure, self._by = run, measure, by
-        self._with = f"WITH points AS NOT MATERIALIZED (\n{points}\n)\n"
+        super().__init__(run, points, ("series", "is_previous"))
+        self._measure, self._by, self._note = measure, by, ""
         self._statistic = STATISTICS[measure.statistic]
-        self.sql = points
         is_ranked = by and by != "weekday"
         order = f"ORDER BY {self._statistic} FILTER (NOT is_previous) DESC, 1" if is_ranked else ""
-        top = run(
-            f"{self._with}SELECT series, sum(count(*) FILTER (NOT is_previous)) OVER ()::BIGINT, "
+        top = self.select(
+            "series, sum(count(*) FILTER (NOT is_previous)) OVER ()::BIGINT, "
             "min(min(value)) OVER (), max(max(value)) OVER (), count(*) OVER (), "
             "exp(avg(avg(ln(if(value > 0, value, NULL)))) OVER ()) "
             f"FROM points GROUP BY 1 {order} LIMIT {groups_max}"
@@ -86,10 +122,10 @@ class Aggregator:
         summary: Sequence[Any] = top[0] if top else ("", 0, 0, 0, 0, 0)
         _, self.count, self._low, self._high, total, self._geometric_mean = summary
         self.groups: list[str] = in_natural_order([name for name, *_ in top], by)
-        self._series, self._note = "series", ""
         if total > groups_max:
             shown = ", ".join(map(quote_literal, self.groups))  # a join is faster than a long IN
-            self._series = f"if(series IN (SELECT unnest([{shown}])), series, '{OTHERS}') AS series"
+            group = f"if(series IN (SELECT unnest([{shown}])), series, '{OTHERS}') AS series"
+            self._series = (group, "is_previous")
             self._note = f"{OTHERS} combines the {counted(total - groups_max, 'lowest group')}."
             self.groups.append(OTHERS)
         is_bad = measure.is_tally and "is_failure" in measure.sql
@@ -123,7 +159,7 @@ class Aggregator:
             "marks_only": mixes_jobs,
         }
         if has_dots and not step_s and self._has_daily_runs(span_s):
-            rows = self._values("time::VARCHAR AS time")
+            rows = self._statistics("time::VARCHAR AS time")
             rows = [(at.replace(" ", "T"), *rest) for at, *rest in rows]
             labels = sorted({row[0] for row in rows})
             return self._chart("line", labels, rows, joins_runs=True, **fields)
@@ -132,12 +168,12 @@ class Aggregator:
         wanted = runs_per_group if is_total else runs_per_group // 5
         step_s = step_s or time_step(span_s, min(INTERVALS_MAX, max(least, wanted)))
         step = timedelta(seconds=step_s)
-        first = start - (start - _MONDAY) % step
+        first = start - (start - MONDAY) % step
         labels = [(first + index * step).isoformat() for index in range(-((first - end) // step))]
         interval = f"time_bucket(INTERVAL {step_s} SECOND, time)"
         has_bands = has_dots and not self._by
         quantiles = ", quantile_cont(value, [0.05, 0.25, 0.75, 0.95]) AS quantiles" * has_bands
-        rows = [(x[:19], *rest) for x, *rest in self._values(f"{interval} AS time", more=quantiles)]
+        rows = [(x[:19], *rest) for x, *rest in self._statistics(f"{interval} AS time", quantiles)]
         labels = sorted({*labels, *(row[0] for row in rows)})  # a clock change can add an interval
         ranges = {row[0]: row[4] for row in rows if has_bands and not row[2]}
         p05, p25, p75, p95 = (
@@ -159,47 +195,40 @@ class Aggregator:
         runs_max = RERUN_ALLOWANCE * (span_s / _DAY_S + 1)
         if not 0 < self.count <= min(EXACT_DOTS_MAX, runs_max * len(self.groups)):
             return False
-        ((jobs, runs),) = self._run(
-            f"{self._with}SELECT max(jobs), max(runs) FROM (SELECT count(DISTINCT job_id) AS jobs, "
-            f"count(*) AS runs FROM (SELECT {self._series}, is_previous, job_id FROM points) "
+        ((jobs, runs),) = self.select(
+            "max(jobs), max(runs) FROM (SELECT count(DISTINCT job_id) AS jobs, count(*) AS runs "
+            f"FROM (SELECT {', '.join(self._series)}, job_id FROM points) "
             "GROUP BY series, is_previous)"
         )
         return bool(jobs == 1 and runs <= runs_max)
 
     def bars(self) -> Chart:
         """Draw one bar for each group."""
-        rows = [(group, "", *rest) for group, *rest in self._values("")]
+        rows = [(group, "", *rest) for group, *rest in self._statistics("")]
         return self._chart("grouped_bars", self.groups, rows, groups=[""])
 
     def distribution(self) -> Chart:
         """Draw a histogram, in which the groups are stacked."""
         unit = "count" if self._measure.sql == "attempts" else self._measure.unit
         edges = histogram_edges(self._low, self._geometric_mean or 0, self._high, unit, self.count)
-        labels = {low: bin_label(low, high, unit) for low, high in pairwise(edges)}
-        cases = "".join(
-            f"\n  WHEN value >= '{low}' THEN '{low}'::DOUBLE" for low in reversed(labels)
-        )
-        counts = self._values(f"CASE{cases}\nEND AS bin_start", "count(*)")
-        rows = [(labels[low], *rest) for low, *rest in counts]
-        return self._chart(
-            "bars", [*labels.values()], rows, name="runs", unit="count", edges=tuple(edges)
-        )
+        labels, rows = self.bins("value", edges, unit)
+        return self._chart("bars", labels, rows, name="runs", unit="count", edges=tuple(edges))
 
     def heatmap(self) -> Chart:
         """Draw a row for each group, and a column for each hour of the day."""
-        return self._heatmap(HOURS, self._values(f"{GROUPINGS['hour']} AS hour"))
+        return self._heatmap(HOURS, self._statistics(f"{GROUPINGS['hour']} AS hour"))
 
     def calendar(self, first: date, last: date) -> Chart:
         """Draw a row for each weekday, and a column for each week."""
         monday = first - timedelta(first.weekday())
         weeks = {str(monday + timedelta(days)) for days in range(0, (last - monday).days + 1, 7)}
-        rows = self._values("date_trunc('week', local_start)::DATE AS week")
+        rows = self._statistics("date_trunc('week', local_start)::DATE AS week")
         return self._heatmap(sorted(weeks | {row[0] for row in rows}), rows, x_title="Week of")
 
     def scatter(self, against: Measure) -> Chart:
         """Draw the measure against another, with the line of least squares."""
-        ((low, high, slope, intercept, r),) = self._run(
-            f"{self._with}SELECT min(against), max(against), regr_slope(value, against), "
+        ((low, high, slope, intercept, r),) = self.select(
+            "min(against), max(against), regr_slope(value, against), "
             "regr_intercept(value, against), corr(value, against) FROM points"
         )
         ends = sorted({low or 0, high or 0})
@@ -222,31 +251,9 @@ class Aggregator:
             note=f"{fit} {self._note}".strip(),
         )
 
-    def overall(self) -> dict[bool, float | None]:
-        """Return the statistic of each period that has runs, by whether it is the previous one."""
-        self.sql = (
-            f"{self._with}SELECT is_previous, {self._statistic} AS value FROM points GROUP BY 1"
-        )
-        return {row[0]: row[1] for row in self._run(self.sql)}
-
-    def comparison(self) -> str:
-        """Return a sentence that compares the whole period with the previous one."""
-        rows = self._run(
-            f"{self._with}SELECT is_previous, {self._statistic} FROM points GROUP BY 1"
-        )
-        texts = {is_previous: format_cell(value, self._measure.unit) for is_previous, value in rows}
-        now, before = texts.get(False, "none"), texts.get(True, "none")
-        return f"Overall: {now}, compared with {before} in the previous period."
-
-    def _values(self, x: str, statistic: str = "", more: str = "") -> Rows:
+    def _statistics(self, x: str, more: str = "") -> Rows:
         """Return the rows `(x, series, is_previous, value, *more)`. An empty `x` is left out."""
-        keys, positions = (f"{x}, ", "1, 2, 3") if x else ("", "1, 2")
-        self.sql = (
-            f"{self._with}SELECT {keys}{self._series}, is_previous,\n"
-            f"  {statistic or self._statistic} AS value{more}\n"
-            f"FROM points\nGROUP BY {positions}\nORDER BY {positions}"
-        )
-        return self._run(self.sql)
+        return self.values(x, f"{self._statistic} AS value{more}")
 
     def _heatmap(self, labels: Sequence[str], rows: Rows, **fields: Any) -> Chart:
         groups = DAYS if self._by == "weekday" else self.groups
@@ -309,8 +316,8 @@ class Aggregator:
             if is_logarithmic:
                 y_step = (log1p(self._high) - log1p(self._low)) / DOT_ROWS
             cell = f"floor({position} / {x_step}), floor({y} / {y_step})"
-        rows = self._run(
-            f"{self._with}SELECT arg_max({x}, value)::VARCHAR, max(value), count(*), is_failure, "
+        rows = self.select(
+            f"arg_max({x}, value)::VARCHAR, max(value), count(*), is_failure, "
             f"arg_max(series, value) FROM points WHERE NOT is_previous GROUP BY {cell}, is_failure "
             "ORDER BY 4, 1, 2"
         )

@@ -1,20 +1,39 @@
-"""Builds charts from the result of an SQL query, for reports and for the SQL page."""
+"""Builds charts from the result of an SQL query, for reports and for the SQL page.
 
+The SQL that summarizes a large result contains the user's, so it must run as untrusted SQL too.
+"""
+
+# ruff: noqa: S608
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
-from datetime import datetime
-from typing import Any, Final
+from collections.abc import Callable, Mapping, Sequence
+from datetime import UTC, datetime
+from math import isqrt
+from typing import Any, Final, NamedTuple
 
+from analytics.charts.aggregation import MONDAY, STATISTICS, Aggregator, Rows
+from analytics.charts.bins import histogram_edges, time_step
 from analytics.charts.colors import series_colors
-from analytics.charts.query_options import NO_CHART, complete_options, numeric_columns, y_columns
-from analytics.charts.query_summary import ROWS_MAX, Points, QuerySummary, RunQuery
+from analytics.charts.query_options import (
+    NO_CHART,
+    complete_options,
+    group_problems,
+    numeric_columns,
+    y_columns,
+)
+from analytics.charts.units import round_step
 from analytics.reports.document import Axis, Chart, Column, Shape
 from analytics.reports.query import INFINITE_YEARS, QueryResult, is_time, result_table
+from engine.core.durations import format_duration
+from engine.core.english import counted
+from engine.core.errors import InvalidDocument, Problem
 from engine.model.kinds.query import QueryChart, QueryColumn
 from engine.model.parameter import as_subquery
 
+ROWS_MAX: Final = 10_000
+"""Up to this many rows are drawn one by one. A summary has roughly as many points at most."""
+INTERVALS_MAX: Final = 400
 SHAPES: Final[dict[str, Shape]] = {
     "bar": "bars",
     "grouped_bar": "grouped_bars",
@@ -24,6 +43,20 @@ SHAPES: Final[dict[str, Shape]] = {
     "point": "points",
 }
 STACKED: Final = ("bar", "area", "histogram")
+
+RunQuery = Callable[[str], QueryResult]
+
+
+class Points(NamedTuple):
+    """The rows `(x, color, panel, index of the y column, value)` of a chart.
+
+    A histogram also has the `labels` and `edges` of all its bins, including the empty ones.
+    """
+
+    rows: Sequence[Sequence[Any]]
+    note: str = ""
+    labels: tuple[str, ...] = ()
+    edges: tuple[float, ...] = ()
 
 
 def query_charts(
@@ -64,7 +97,7 @@ def query_charts(
     if not (is_large or options.aggregate):
         rows = [dict(zip(columns, row, strict=True)) for row in result.rows]
         points = [
-            (row[options.x], row[y], row.get(options.color), row.get(options.panels), index)
+            (row[options.x], row.get(options.color), row.get(options.panels), index, row[y])
             for index, y in enumerate(y_columns(options.y, columns))
             for row in rows
         ]
@@ -80,13 +113,133 @@ def query_charts(
     return _charts(summary.extremes(), options, columns, axis)
 
 
+class QuerySummary(Aggregator):
+    """Computes the points of one chart. Creating it already runs a query, to measure each series.
+
+    Args:
+        run: runs SQL with the parameters of the user's query.
+        sql: the user's query.
+        result: its first rows.
+        options: the chart, with its defaults filled in.
+        axis: the type of its x column.
+
+    Raises:
+        InvalidDocument: a column has too many distinct values, or the query failed.
+    """
+
+    def __init__(
+        self, run: RunQuery, sql: str, result: QueryResult, options: QueryChart, axis: Axis
+    ):
+        self._run_query, self._options, self._axis = run, options, axis
+        points = _points_sql(sql, result, options, axis)
+        # The values keep the order of the query's result.
+        super().__init__(self._all_rows, points, ("color", "panel", "y"), "y, min(number), 5")
+        series = self.select(
+            f"color, panel, series, count(*) FROM points GROUP BY ALL LIMIT {ROWS_MAX}"
+        )
+        problems = group_problems("color", options.color, (row[0] for row in series))
+        if problems := problems + group_problems("panels", options.panels, (r[1] for r in series)):
+            raise InvalidDocument(problems)
+        self._count = sum(count for *_, count in series)
+        self._points_per_series = max(8, ROWS_MAX // max(1, len(series)))
+        self._rare = [key for *_, key, count in series if count <= self._points_per_series // 2]
+
+    def histogram(self, unit: str) -> Points:
+        """Count the values of x in bins, which are the same for all panels."""
+        ((low, median, high),) = self.select(
+            "min(position), approx_quantile(position, 0.5), max(position) FROM points"
+        )
+        edges = histogram_edges(low or 0, median or 0, high or 0, unit, self._count)
+        labels, rows = self.bins("position", edges, unit)
+        note = f"The chart counts {counted(self._count, 'value')}."
+        return Points(rows, note, tuple(labels), tuple(edges))
+
+    def aggregated(self, aggregate: str) -> Points:
+        """Combine the values for each x, or for each interval if there are too many."""
+        distinct, width, _ = self._extent()
+        x, cell, each = "min(x)", "x", self._options.x
+        intervals = min(INTERVALS_MAX, self._points_per_series)
+        if distinct > intervals and self._axis == "time":
+            step_s = time_step(width, intervals)
+            x = f"time_bucket(INTERVAL {step_s} SECOND, min(x))"
+            cell = f"floor((position - {MONDAY.replace(tzinfo=UTC).timestamp()}) / {step_s})"
+            each = f"interval of {format_duration(step_s * 1_000_000)}"
+        elif distinct > intervals and self._axis == "number":
+            step = round_step(width / intervals or 1)
+            cell = f"floor(position / {step} + 1e-9)"
+            x = f"{cell}::HUGEINT * {step}"
+            each = f"interval of {step:,.12g}"
+        note = f"The chart covers {counted(self._count, 'value')}: the {aggregate} for each {each}."
+        return Points(self.values(x, STATISTICS[aggregate], cell), note)
+
+    def extremes(self) -> Points:
+        """Keep each series' lowest and highest row in each cell of a grid, and a rare one whole."""
+        _, width, height = self._extent()
+        cells = self._points_per_series // 2
+        columns, row = min(INTERVALS_MAX, cells), "0"
+        if self._options.kind == "point":
+            columns = 2 * isqrt(cells)
+            row = f"floor(value / {height * columns / cells or 1:e})"
+        column = "x" if self._axis == "category" else f"floor(position / {width / columns or 1:e})"
+        rare = f"if(series IN {self._rare}::UBIGINT[], number, 0)"
+        rows = self.values(
+            "unnest([arg_min(x, value), arg_max(x, value)])",
+            "unnest(if(count(*) = 1, [min(value)], [min(value), max(value)]))",
+            f"struct_pack(x := {column}, y := {row}, rare := {rare})",
+        )
+        note = (
+            f"The chart covers {counted(self._count, 'value')}. Where those of a series are close "
+            "together, it shows the lowest and the highest."
+        )
+        return Points(rows, note)
+
+    def _extent(self) -> tuple[int, float, float]:
+        """Return roughly how many distinct values x has, and the ranges of x and y."""
+        ((distinct, width, height),) = self.select(
+            "approx_count_distinct(x), max(position) - min(position), max(value) - min(value) "
+            "FROM points"
+        )
+        if self._axis == "category" and distinct > ROWS_MAX:
+            raise self._too_many_points()
+        return distinct, width or 0, height or 0
+
+    def _all_rows(self, sql: str) -> Rows:
+        result = self._run_query(sql)
+        if result.truncated or len(result.rows) > 3 * ROWS_MAX:
+            raise self._too_many_points()
+        return result.rows
+
+    def _too_many_points(self) -> InvalidDocument:
+        reason = f"the column {self._options.x[:60]!r} has too many distinct values to draw"
+        return InvalidDocument([Problem("chart.x", reason, "choose a time or a numeric column")])
+
+
+def _points_sql(sql: str, result: QueryResult, options: QueryChart, axis: Axis) -> str:
+    """Return the query for a chart's values. It renames the columns, whose names may repeat."""
+    aliases = [f"c{index}" for index in range(len(result.columns))]
+    columns = {
+        column["name"]: f"epoch({alias})" if column["type"] == "INTERVAL" else alias
+        for column, alias in zip(result.columns, aliases, strict=True)
+    }
+    values = [f"{columns[name]}::DOUBLE" for name in y_columns(options.y, columns)] or ["1"]
+    value = f"{values[0]} AS value, 0 AS y"
+    if len(values) > 1:
+        value = f"unnest([{', '.join(values)}]) AS value, unnest(range({len(values)})) AS y"
+    position = {"time": "epoch_us(x) / 1e6", "number": "x::DOUBLE", "category": "0"}[axis]
+    return f"""SELECT *, {position} AS position, hash(color, panel, y) AS series FROM (
+        SELECT {columns[options.x]} AS x, {value}, row_number() OVER () AS number,
+            {columns.get(options.color, "0")} AS color, {columns.get(options.panels, "0")} AS panel
+        FROM {as_subquery(sql)} AS result({", ".join(aliases)})
+    ) WHERE x IS NOT NULL AND isfinite(position) AND isfinite(value)"""
+
+
 def _charts(
     points: Points, options: QueryChart, columns: Mapping[str, Column], axis: Axis
 ) -> tuple[Chart, ...]:
     heights = [columns[y] for y in y_columns(options.y, columns)] or [Column("rows", "Rows")]
     panels: dict[str, list[tuple[Any, str, float]]] = defaultdict(list)
     color_keys: dict[str, str] = {}
-    for x, value, color, panel, index in points.rows:
+    for x, color, panel, index, value in points.rows:
         name = _label(color) if options.color else heights[index].title
         color_keys[name] = name if options.color else heights[index].name
         is_infinite = axis == "time" and str(x).startswith(INFINITE_YEARS)

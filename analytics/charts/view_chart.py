@@ -1,4 +1,4 @@
-"""Draws a view of runs for a period, with the anomalies, incidents and edits in it."""
+"""Draws a view of runs for a period: as a chart with the events in it, or as a single number."""
 
 # users' text is quoted
 from __future__ import annotations
@@ -8,8 +8,17 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from analytics.charts.aggregation import CATEGORIES_MAX, SERIES_MAX, Aggregator, RunSql
+from analytics.charts.aggregation import (
+    CATEGORIES_MAX,
+    SERIES_MAX,
+    STATISTICS,
+    Aggregator,
+    Rows,
+    RunSql,
+    ViewAggregator,
+)
 from analytics.charts.period import Period
+from analytics.charts.units import format_cell
 from analytics.charts.view_sql import (
     grouping_of,
     job_conditions,
@@ -17,7 +26,8 @@ from analytics.charts.view_sql import (
     points_sql,
     view_measure,
 )
-from analytics.reports.document import Annotation, Chart
+from analytics.reports.document import Annotation, Chart, Figure
+from analytics.reports.wording import comparison_note
 from engine.core.clock import SECOND_US
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
@@ -68,13 +78,22 @@ class ViewChart(NamedTuple):
     runs: int
 
 
+class ViewFigure(NamedTuple):
+    """The number of a view, the query for it, and the number of runs in it."""
+
+    figure: Figure
+    sql: str
+    runs: int
+
+
 def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
     """Draw a view that names its jobs by their IDs. Without runs, the chart has no labels."""
     measure = view_measure(view)
     # Groups along an axis can be more numerous than groups that each need a colour.
     groups_max = CATEGORIES_MAX if view.kind in ("bars", "heatmap") else SERIES_MAX
     groups_max = view.top or groups_max
-    points = Aggregator(run, points_sql(view, period), measure, grouping_of(view), groups_max)
+    sql = points_sql(view, period)
+    points = ViewAggregator(run, sql, measure, grouping_of(view), groups_max)
     start, end = period.position(period.since_us), period.position(period.until_us)
     match view.kind:
         case "series":
@@ -100,8 +119,35 @@ def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
         case "scatter":
             chart = points.scatter(measure_of(view.against))
     if view.previous and chart.labels:
-        chart = replace(chart, note=f"{points.comparison()} {chart.note}".strip())
+        totals = _by_period(Aggregator(run, sql, ["is_previous"]), measure)
+        texts = {is_previous: format_cell(value, measure.unit) for is_previous, value, _ in totals}
+        now, before = texts.get(False, "none"), texts.get(True, "none")
+        note = f"Overall: {now}, compared with {before} in the previous period. {chart.note}"
+        chart = replace(chart, note=note.strip())
     return ViewChart(replace(chart, title=_title(view, measure, chart)), points.sql, points.count)
+
+
+def view_figure(run: RunSql, view: RunView, period: Period) -> ViewFigure:
+    """Return a view's measure over the whole period, compared with the previous period."""
+    measure = view_measure(view)
+    whole = view.model_copy(update={"kind": "series", "by": "", "against": "", "previous": True})
+    points = Aggregator(run, points_sql(whole, period), ["is_previous"])
+    nothing = 0 if measure.is_tally and measure.statistic == "total" else None
+    totals = _by_period(points, measure)
+    values = {is_previous: value for is_previous, value, _ in totals}
+    now, before = values.get(False, nothing), values.get(True, nothing)
+    figure = Figure(
+        title=measure.title if measure.is_tally else f"{measure.title} ({measure.statistic})",
+        value=now,
+        unit=measure.unit,
+        note=comparison_note(now, before, measure.unit),
+    )
+    return ViewFigure(figure, points.sql, sum(runs for is_old, _, runs in totals if not is_old))
+
+
+def _by_period(points: Aggregator, measure: Measure) -> Rows:
+    """Return `(is_previous, statistic, runs)` for each period that has runs."""
+    return points.values("", f"{STATISTICS[measure.statistic]} AS value, count(*) AS runs")
 
 
 def chosen_step(view: RunView, period: Period) -> int:

@@ -19,8 +19,7 @@ from analytics.charts.aggregation import RunSql
 from analytics.charts.period import Period
 from analytics.charts.query_chart import query_charts
 from analytics.charts.units import format_cell
-from analytics.charts.view_chart import ViewChart, view_chart
-from analytics.charts.view_figure import ViewFigure, view_figure
+from analytics.charts.view_chart import ViewChart, ViewFigure, view_chart, view_figure
 from analytics.charts.view_sql import title_of
 from analytics.reports.chart_values import chart_table
 from analytics.reports.document import (
