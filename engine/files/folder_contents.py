@@ -1,4 +1,4 @@
-"""Tells by their names which files of a working folder are caches, logs, sources or databases."""
+"""Tells by their names which files of a working folder are caches, logs, settings or data."""
 
 from __future__ import annotations
 
@@ -21,8 +21,17 @@ _DBT_CACHE: Final = re.compile(
     r"|target/(compiled|run|[^/]+\.(json|msgpack|gpickle|html))"
 )
 _DATABASE_SUFFIXES: Final = (".db", ".ddb", ".duckdb", ".sqlite", ".sqlite3")
-_TABLE: Final = re.compile(r".*\.([ct]sv|jsonl|ndjson|parquet|arrow|feather|xlsx)(\.\w{2,3})?")
-_PROGRESS: Final = re.compile("state|cursor|checkpoint|watermark|bookmark")
+_DATA: Final = re.compile(
+    r"\.([ct]sv|jsonl|ndjson|parquet|arrow|feather|xlsx)(\.\w{2,3})?$"
+    r"|state|cursor|checkpoint|watermark|bookmark"
+)
+"""A table, or a record of how far a job has got."""
+_SETTINGS: Final = re.compile(
+    r"(^|/)\.[^/]+"  # .env, .pgpass and .aws/credentials
+    r"|\.(env|ini|cfg|cnf|conf|properties|toml|ya?ml|tfvars|pem|key|crt|p12|sh)$"
+    r"|(^|[/_.-])(key(file)?|token|secret|cred(ential)?|pass(wd|word)?|login|auth|account|"
+    r"(kube)?config|setting|cookie|id_(rsa|ecdsa|ed25519))s?([_.-][^/]*)?$"
+)
 _LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
 _REPLACEABLE_SUFFIXES: Final = (
     *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js"),
@@ -67,14 +76,18 @@ def is_database(path: str) -> bool:
     return path.lower().endswith(_DATABASE_SUFFIXES)
 
 
-def is_data(path: str) -> bool:
-    """Return whether a file is a database, a table, or a record of how far a job has got.
+def is_settings(path: str) -> bool:
+    """Return whether a file is of a kind that a run writes to give a program its credentials.
 
-    >>> is_data("lake/day.csv.gz"), is_data("terraform.tfstate"), is_data("key.json")
-    (True, True, False)
+    >>> is_settings(".aws/credentials"), is_settings("gcp-key.json"), is_settings("profiles.yml")
+    (True, True, True)
+    >>> is_settings("model.pkl"), is_settings("keys.csv"), is_settings(".state.yaml")
+    (False, False, False)
     """
-    name = path.rpartition("/")[2].lower()
-    return is_database(name) or bool(_TABLE.fullmatch(name) or _PROGRESS.search(name))
+    path = path.lower()
+    name = path.rpartition("/")[2]
+    is_data = is_database(name) or _DATA.search(name) is not None
+    return not is_data and _SETTINGS.search(path) is not None
 
 
 def is_log(path: str) -> bool:

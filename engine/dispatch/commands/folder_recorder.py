@@ -13,16 +13,17 @@ from msgspec import structs
 from engine.core import limits
 from engine.core.english import abridged_list
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
+from engine.dispatch.commands.result_files import HAS_SECRET
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
 from engine.files.folder_contents import (
     CACHE_MARKERS,
     ToolCaches,
     folders_above,
-    is_data,
     is_database,
     is_log,
     is_replaceable,
+    is_settings,
 )
 from engine.files.folder_layers import SMALL_BYTES, Entry, Kind, Layer, Packer, encode_layer
 from engine.files.names import name_problem, printable
@@ -30,9 +31,14 @@ from engine.files.store import SaveContent, chunks_of
 from engine.model.runs.working_folder import FolderChanges
 
 NAMES_MAX: Final = 20
+LINE_ENDS_MAX: Final = 8
 REMEDY: Final = (
     "write it to $CHRONOS_FILES or outside the working folder, delete it before the end, or set "
     "fresh: true"
+)
+SECRET_REMEDY: Final = (
+    "keep the secret out of it, delete it before the end, or write it outside the working folder; "
+    "if the value is not confidential, pass it as a plain variable"
 )
 
 
@@ -88,7 +94,11 @@ class FolderRecorder:
         earlier = self._start.stored.get(path)
         if earlier and (earlier.kind, earlier.target) == (Kind.LINK, target):
             self.keep(path)
-        elif self._is_storable(path, has_secret=redact(target, self._secrets) != target):
+        elif problem := name_problem(path):
+            self.refuse(path, problem)
+        elif self._has_secret(path) or self._has_secret(target):
+            self._withhold(path, is_disposable=is_settings(path))
+        else:
             self._add(path, Entry(kind=Kind.LINK, target=printable(target)))
 
     def add_file(self, path: str, file: IO[bytes], size: int, mode: int, modified_ns: int) -> None:
@@ -101,7 +111,11 @@ class FolderRecorder:
                 touched = structs.replace(earlier, modified_ns=modified_ns)
                 self._layer[path] = structs.replace(touched, replaces=earlier.version)
             return
-        if not self._is_storable(path, has_secret=self._search.is_in_file(file)):
+        if problem := name_problem(path):
+            self.refuse(path, problem)
+            return
+        if self._has_secret(path) or self._search.is_in_file(file):
+            self._withhold(path, is_disposable=is_settings(path) or self._is_only_a_secret(file))
             return
         self._count(path, size)
         file.seek(0)
@@ -136,19 +150,25 @@ class FolderRecorder:
             digest.update(chunk)
         return digest.hexdigest() == earlier
 
-    def _is_storable(self, path: str, *, has_secret: bool) -> bool:
-        if problem := name_problem(path):
-            self.refuse(path, problem)
-            return False
-        if not has_secret and redact(path, self._secrets) == path:
-            return True
-        is_needed_later = not is_log(path) and (path in self._start.stored or is_data(path))
-        if is_needed_later:  # later runs would silently work on outdated data
-            self.refuse(path, "it contains one of the run's secrets")
-        else:
+    def _has_secret(self, text: str) -> bool:
+        return redact(text, self._secrets) != text
+
+    def _is_only_a_secret(self, file: IO[bytes]) -> bool:
+        """Return whether a file is what `echo "$SECRET" > file` writes."""
+        values = {secret.strip().encode(errors="replace") for secret in self._secrets}
+        file.seek(0)
+        content = file.read(max(map(len, values)) + LINE_ENDS_MAX)
+        return not file.read(1) and content.strip() in values
+
+    def _withhold(self, path: str, *, is_disposable: bool) -> None:
+        """Leave out a file with a secret if no later run can miss it, and otherwise fail."""
+        # Later runs would silently get the earlier version of a file that is already stored.
+        is_new = path not in self._start.stored
+        if is_log(path) or (is_disposable and is_new):
             self.keep(path)
             self._with_secrets.append(path)
-        return False
+        else:
+            self.refuse(path, HAS_SECRET)
 
     def _add(self, path: str, entry: Entry) -> None:
         entry = structs.replace(entry, code_digest=self._start.code_digest(path))
@@ -184,7 +204,8 @@ class FolderRecorder:
         self._packer.flush()
         self._drop_marked_caches()
         for path, problem in sorted(self._problems.items()):
-            raise FolderNotStored(f"{self._shown(path)} cannot be: {problem}")
+            reason = f"{self._shown(path)} cannot be: {problem}"
+            raise FolderNotStored(reason, SECRET_REMEDY if problem == HAS_SECRET else REMEDY)
         self._add_empty_folders()
         for path in (self._start.code.keys() | self._start.stored.keys()) - self._present:
             if not self._is_in_cache(path):
@@ -236,7 +257,7 @@ class FolderRecorder:
             earlier = self._start.stored.get(path)
             if earlier and earlier.kind is Kind.FOLDER:
                 self.keep(path)
-            elif not name_problem(path) and redact(path, self._secrets) == path:
+            elif not name_problem(path) and not self._has_secret(path):
                 self._add(path, Entry(kind=Kind.FOLDER))
 
     def _add_deletion(self, path: str) -> None:

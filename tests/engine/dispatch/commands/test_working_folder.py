@@ -191,16 +191,37 @@ async def test_two_changes_of_one_version_have_a_fingerprint_in_common(machine, 
 SECRET = {"env": {"TOKEN": "${secret:t}"}, "secrets": {"default/t": "s3cr3t-t0k3n"}}
 
 
-async def test_a_file_with_a_secret_is_left_out(machine):
-    ran = await machine.run("echo $TOKEN | gzip > login.gz; touch other", **SECRET)
-    assert (ran.storage_error, "login.gz" in ran.report.warnings[0]) == ("", True)
+@pytest.mark.parametrize(
+    ("line", "name"),
+    [
+        ("echo $TOKEN | gzip >", "login.gz"),
+        ("echo $TOKEN >", "sa.json"),
+        ("echo password: $TOKEN >", "profiles.yml"),
+        ("echo KEY=$TOKEN >", ".env"),
+        ("echo used $TOKEN >", "etl.log"),
+    ],
+)
+async def test_a_file_that_passes_a_secret_to_a_program_is_left_out(machine, line, name):
+    ran = await machine.run(f"{line} {name}; touch other", **SECRET)
+    assert (ran.storage_error, name in ran.report.warnings[0]) == ("", True)
     assert await machine.output(SHOW) == "./main.sh ./other"
 
 
-@pytest.mark.parametrize("name", ["seen.json", "new.sqlite", "day.csv.gz", "state.json"])
-async def test_a_secret_in_a_file_that_later_runs_need_fails_the_run(machine, name):
-    await machine.output("echo 1 > seen.json")
-    ran = await machine.run(f"echo $TOKEN >> {name}", **SECRET)
+@pytest.mark.parametrize(
+    "name",
+    [
+        "seen.yml",
+        "new.sqlite",
+        "day.csv.gz",
+        "state.yml",
+        "model.pkl",
+        "orders.json",
+        "report.html",
+    ],
+)
+async def test_a_secret_in_any_other_file_fails_the_run(machine, name):
+    await machine.output("echo 1 > seen.yml")
+    ran = await machine.run(f"echo 7 rows from $TOKEN >> {name}", **SECRET)
     assert ran.folder is None
     assert f"{name} cannot be: it contains one of the run's secrets" in ran.storage_error
 
