@@ -13,7 +13,7 @@ from app.writes.jobs import (
     refuse_code,
     refuse_template,
 )
-from app.writes.resources import CheckHolds, Confirm
+from app.writes.resources import CheckHolds, Confirm, ConfirmDeletion
 from engine.core.errors import Problem
 from engine.dispatch.dispatcher import MakeDispatcher
 from engine.dispatch.hooks import DispatchHooks, NoHooks
@@ -45,6 +45,7 @@ class NodeHooks:
         fetch_content: brings content here unless it is lost, or raises `NotReady`. It blocks.
         lost_files: knows which files of runs no longer exist anywhere.
         resource_checks: check that what resources need outside the Raft log exists.
+        deletion_checks: refuse to delete a resource that has the only copy of some data.
         hold_checks: find the legal holds that match nothing. They may block.
         resource_fields: by kind, returns additional API fields for each resource. It may block.
         status_fields: by field name, returns an additional value for the node's status.
@@ -69,6 +70,7 @@ class NodeHooks:
         self.fetch_content: Callable[[ContentId], None] = lambda _: None
         self.lost_files: Callable[[], LostFiles] = LostFiles
         self.resource_checks: list[Confirm] = []
+        self.deletion_checks: list[ConfirmDeletion] = []
         self.hold_checks: list[CheckHolds] = []
         self.resource_fields: dict[str, Callable[[Sequence[Resource]], Iterable[Document]]] = {}
         self.status_fields: dict[str, Callable[[], Any]] = {}
@@ -107,6 +109,10 @@ class NodeHooks:
     async def check_resources(self, documents: Sequence[ValidatedResource]) -> None:
         for check in self.resource_checks:
             await check(documents)
+
+    async def check_deletion(self, resource: Resource) -> None:
+        for check in self.deletion_checks:
+            await check(resource)
 
     def check_holds(
         self, documents: Sequence[ValidatedResource], jobs: Collection[str]

@@ -233,6 +233,7 @@ class Node:
             fill_template=self._hooks.fill_template_of,
             store_code=self._hooks.store_code_of,
             confirm=self._hooks.check_resources,
+            confirm_deletion=self._hooks.check_deletion,
             check_holds=self._hooks.check_holds,
         )
 

@@ -16,7 +16,7 @@ from app.writes.jobs import CheckJobs, FillTemplate, Jobs, StoreCode, refuse_cod
 from app.writes.namesakes import FindHistory, FindVersion
 from app.writes.policies import Policies
 from app.writes.proposer import OnForbidden, Proposer
-from app.writes.resources import CheckHolds, Confirm, Resources, confirm_nothing
+from app.writes.resources import CheckHolds, Confirm, ConfirmDeletion, Resources, confirm_nothing
 from app.writes.versions import Versions
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId, Instant
@@ -48,6 +48,7 @@ class Gate:
         on_forbidden: called when a caller lacks a permission.
         check_jobs: validates jobs with plugins, which may be slow.
         confirm: checks documents that need more than the log, such as a plugin's module.
+        confirm_deletion: refuses to delete a resource that has the only copy of some data.
         check_holds: finds the legal holds that match nothing.
         find_history: returns the earlier versions of a resource.
     """
@@ -72,6 +73,7 @@ class Gate:
         fill_template: FillTemplate = refuse_template,
         store_code: StoreCode = refuse_code,
         confirm: Confirm = confirm_nothing,
+        confirm_deletion: ConfirmDeletion = confirm_nothing,
         check_holds: CheckHolds = lambda *_: {},
         find_history: FindHistory = lambda _: ResourceHistory([], None),
     ):
@@ -107,7 +109,15 @@ class Gate:
             store.now_us,
         )
         self.resources = Resources(
-            proposer, view, keyring, policies, confirm, check_holds, find_history, find_version
+            proposer,
+            view,
+            keyring,
+            policies,
+            confirm,
+            confirm_deletion,
+            check_holds,
+            find_history,
+            find_version,
         )
         self._writers: dict[Callable[[Gate], Any], Any] = {}
 

@@ -57,12 +57,14 @@ from engine.state.view import View
 
 Confirm = Callable[[Sequence[ValidatedResource]], Awaitable[None]]
 """Function that checks what documents need outside the Raft log, such as a plugin module."""
+ConfirmDeletion = Callable[[Resource], Awaitable[None]]
+"""Function that refuses a deletion by which data outside the Raft log would be lost."""
 CheckHolds = Callable[[Sequence[ValidatedResource], Collection[str]], Mapping[int, Problem]]
 """Function that finds the legal holds that match nothing; see `LegalHolds.problems`."""
 
 
-async def confirm_nothing(_: Sequence[ValidatedResource]) -> None:
-    """Accept all resources: the default check that what they need outside the log exists."""
+async def confirm_nothing(_: object) -> None:
+    """Accept every change: the default for the checks that look outside the log."""
 
 
 class Resources:
@@ -75,6 +77,7 @@ class Resources:
         keyring: Keyring,
         policies: Policies,
         confirm: Confirm,
+        confirm_deletion: ConfirmDeletion,
         check_holds: CheckHolds,
         find_history: FindHistory,
         find_version: FindVersion,
@@ -84,6 +87,7 @@ class Resources:
         self._keyring = keyring
         self._policies = policies
         self._confirm = confirm
+        self._confirm_deletion = confirm_deletion
         self._check_holds = check_holds
         self._find_history = find_history
         self._find_outdated = partial(outdated_references, view, find_history, find_version)
@@ -387,8 +391,9 @@ class Resources:
         """Delete a resource that nothing refers to. Deleting a user also deletes their API keys.
 
         Raises:
-            Refused: the resource no longer exists, or something refers to it.
+            Refused: the resource no longer exists, something refers to it, or data would be lost.
         """
+        await self._confirm_deletion(resource)
         # The state machine deletes them too, but only once all nodes are upgraded.
         keys = self._view.resources("key") if resource.kind == "user" else ()
         user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)

@@ -173,6 +173,7 @@ class ApiNode:
             fill_template=hooks.fill_template_of,
             store_code=hooks.store_code_of,
             confirm=hooks.check_resources,
+            confirm_deletion=hooks.check_deletion,
             check_holds=hooks.check_holds,
         )
         view = self.store.view

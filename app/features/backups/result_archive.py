@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from functools import lru_cache
 from pathlib import Path
+from typing import Any
 
 from app.features.backups.locations import LocationResolver
 from app.features.backups.messages import StorageLocation
@@ -40,11 +41,7 @@ class ResultArchive:
         return await asyncio.to_thread(self._stored_among, await self._open(), contents)
 
     async def _open(self) -> StoredResults:
-        node = self._node
-        locations = LocationResolver(node.id, node.egress, node.config.cluster.backup_folders)
-        location = await locations.find(Placed.model_construct(None, **self._resource.body))
-        storage = await asyncio.to_thread(_storage, location, node.data_dir / "moving")
-        return StoredResults(storage, self._folder)
+        return StoredResults(await open_storage(self._node, self._resource.body), self._folder)
 
     def _download(self, stored: StoredResults, content: ContentId, target: Path) -> bool:
         if not self._stored_among(stored, [content]):
@@ -65,6 +62,13 @@ class ResultArchive:
         if len(found) < len(contents) and is_in_use and not stored.storage.exists(OWNER_FILE):
             raise NotReady(f"{self.title} is empty or not mounted")
         return found
+
+
+async def open_storage(node: NodeContext, body: Mapping[str, Any]) -> Storage:
+    """Open the location of a `depot` or a `backup` for reading, or raise `ChronosError`."""
+    locations = LocationResolver(node.id, node.egress, node.config.cluster.backup_folders)
+    location = await locations.find(Placed.model_construct(None, **body))
+    return await asyncio.to_thread(_storage, location, node.data_dir / "moving")
 
 
 @lru_cache(maxsize=4)

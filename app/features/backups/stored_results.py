@@ -26,6 +26,10 @@ LISTED_MIN: Final = 100
 """With this many files of a namespace to look up, listing them takes fewer requests."""
 
 
+def stored_name(folder: str, content: ContentId) -> str:
+    return "/".join((folder, *content))
+
+
 class StoredResults:
     """One location's files of runs. Its methods block, and raise `ChronosError`."""
 
@@ -33,7 +37,7 @@ class StoredResults:
         self.storage, self.folder = storage, folder
 
     def name_of(self, content: ContentId) -> str:
-        return "/".join((self.folder, *content))
+        return stored_name(self.folder, content)
 
     def sizes(self, *within: str) -> dict[ContentId, int]:
         """Return the size of all content, or of that within an area and a namespace."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from pathlib import Path
 
 import duckdb
@@ -156,6 +157,23 @@ async def test_a_second_resource_for_one_location_deletes_nothing(tmp_path):
             await node.depots.move_due_history()
             node.clock.ahead_us += ORPHAN_GRACE_US
         assert sorted((tmp_path / "depot").rglob("*.*")) == files
+
+
+async def test_a_location_with_the_only_copy_of_a_day_is_deleted_only_once_it_is_lost(
+    tmp_path, monkeypatch
+):
+    async with node_with_depot(tmp_path) as node:
+        monkeypatch.setitem(vars(node.api_node.config.cluster), "backup_folders", (tmp_path,))
+        await node.run("nightly")
+        await node.depots.move_due_history()
+        refusal = await node.client.delete("/api/v1/depots/old")
+        assert "has the only copy of 1 day of history" in refusal.text
+
+        shutil.rmtree(tmp_path / "depot")
+        assert "cannot be read" in (await node.client.delete("/api/v1/depots/old")).text
+        disabled = {"name": "old", "place": str(tmp_path / "depot"), "enabled": False}
+        assert (await node.client.put("/api/v1/depots/old", json=disabled)).is_success
+        assert (await node.client.delete("/api/v1/depots/old")).is_success
 
 
 async def test_a_follower_archives_attempts_before_the_leader_deletes_them(tmp_path: Path) -> None:

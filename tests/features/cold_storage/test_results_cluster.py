@@ -1,6 +1,7 @@
 """Results move to cold storage, and everything still reads them."""
 
 import hashlib
+import json
 import signal
 
 import pytest
@@ -104,3 +105,30 @@ def test_a_redaction_reaches_the_results_in_cold_storage_and_in_backups(tmp_path
         (store / "cold").rename(store / "unmounted")
         error = project.try_ctl("run", "files", run["id"], "t.csv").stderr
         assert ("the cold storage old" in error, "NO_LEADER" in error) == (True, False)
+
+
+def test_cold_storage_with_the_only_copy_of_a_result_is_neither_deleted_nor_moved(tmp_path):
+    (store := tmp_path / "store").mkdir()
+    with nodes_with_commands(
+        tmp_path / "node", 1, cluster={"backup_folders": [str(store)]}
+    ) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        project.apply(daily_table())
+        project.repair("sales", "--date", day(9))
+        depot = {"kind": "depot", "name": "old", "place": str(store / "cold"), "after": "1d"}
+        move_now(project, nodes, depot, 0)
+        moved = depot | {"place": str(store / "colder")}
+        project.write({"moved.json": json.dumps(moved)})
+
+        for change in (("delete", "depot", "old"), ("apply", "-f", project.folder / "moved.json")):
+            assert "has the only copy of 1 result" in project.try_ctl(*change).stderr
+
+        # A directory that is not mounted looks empty.
+        (store / "cold").rename(store / "colder")
+        assert "cannot be read" in project.try_ctl("delete", "depot", "old").stderr
+        project.apply(moved)
+        assert query_total(project.node) == 100
+
+        # The query has brought the result back to the node.
+        project.ctl("delete", "depot", "old")
+        assert query_total(project.node) == 100
