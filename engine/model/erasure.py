@@ -53,6 +53,7 @@ IDENTIFIERS: Final = frozenset(
 """History columns that identify something other than a person, and are not erased."""
 NOT_ERASED: Final = (
     "backups, retention archives, written reports, downloaded exports and server logs",
+    "the working folders of jobs",
     "the Raft log on each node, until it is compacted",
     (
         "the name itself in the replicated state for 30 days, so that nodes that are down erase "

@@ -55,8 +55,8 @@ class Project:
     def write(self, files):
         write_files(self.folder, files)
 
-    def try_ctl(self, *arguments):
-        result = CliRunner().invoke(app, ["--url", self.node.url, *map(str, arguments)])
+    def try_ctl(self, *arguments, typed=None):
+        result = CliRunner().invoke(app, ["--url", self.node.url, *map(str, arguments)], typed)
         if result.exception is not None and not isinstance(result.exception, SystemExit):
             raise result.exception
         return result

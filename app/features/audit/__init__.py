@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
-    requires=("logs",),
+    requires=("files", "logs"),
     routes=(
         Routes("api:router", under=("/api/v1/audit",)),
         Routes("erasure_api:router", under=("/api/v1/audit/erase", "/api/v1/audit/redact")),

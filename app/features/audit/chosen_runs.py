@@ -55,6 +55,7 @@ SELECT chosen.*, coalesce(logs.attempts, []) FROM temp.chosen LEFT JOIN (
 ) AS logs USING (id)
 """
 """The fields of `ChosenRun`. An attempt that was cut short may have a log, but reports no size."""
+_JOBS: Final = "SELECT job_id, any_value(job), bool_or(is_held) FROM temp.chosen GROUP BY job_id"
 _INCIDENTS: Final = """
 SELECT execution_id, list(DISTINCT id) FROM incidents
 WHERE execution_id IN (SELECT id FROM temp.chosen) GROUP BY execution_id
@@ -89,6 +90,13 @@ class ChosenRun(NamedTuple):
         return self.job.partition("/")[0]
 
 
+class ChosenJob(NamedTuple):
+    """A job with chosen runs. It `is_held` if any of those is."""
+
+    name: str
+    is_held: bool
+
+
 class Match(NamedTuple):
     """A run that contains the text, or has logs or files that were not read and that may."""
 
@@ -103,12 +111,14 @@ class Match(NamedTuple):
 class SearchResult:
     """The runs that match, held or not, and those that cannot be searched until they have ended.
 
-    `incidents` has the IDs of the incidents that quote each matching run.
+    `incidents` has the IDs of the incidents that quote each matching run, and `jobs` the jobs of
+    all chosen runs that have ended.
     """
 
     matches: list[Match] = field(default_factory=list)
     unfinished: list[ChosenRun] = field(default_factory=list)
     incidents: dict[ExecutionId, list[str]] = field(default_factory=dict)
+    jobs: dict[JobId, ChosenJob] = field(default_factory=dict)
 
 
 def search(
@@ -160,6 +170,9 @@ def search(
             if is_limited:
                 limits.REDACTED_RUNS.check(changed, "runs")
         result.incidents = dict(db.execute(_INCIDENTS).fetchall())
+        for job_id, name, is_held in db.execute(_JOBS).fetchall():
+            job = node.view.current_or_deleted_job(job_id)
+            result.jobs[job_id] = ChosenJob(f"{job.namespace}/{job.name}" if job else name, is_held)
     result.unfinished += _selected_open_runs(node, open_runs, selection, held)
     return result
 

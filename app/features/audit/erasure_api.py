@@ -57,15 +57,14 @@ ERASURES_MAX: Final = 20
 @needs("admin:users")
 async def redact_text(request: Request) -> Reply[TextRedacted]:
     """Replace a text with *** in the logs and other output of chosen runs, except held ones."""
-    from app.features.audit.redaction_writes import NOT_REDACTED, redact_secret  # rarely used
+    from app.features.audit.redaction_writes import redact_secret  # rarely used
     from engine.dispatch.secrets.secret_matcher import SECRET_MIN  # rarely used
 
     body = await read_model(request, RedactText)
     limits.REDACTED_TEXT.check(len(body.text), "text")
     if len(body.text.strip()) < SECRET_MIN:
         raise invalid("text", "is too short", f"give at least {SECRET_MIN} characters")
-    output = await redact_secret(node_services(request), actor_of(request), body)
-    return answer({"output": output, "remains": list(NOT_REDACTED)})
+    return answer(await redact_secret(node_services(request), actor_of(request), body))
 
 
 @router.post(

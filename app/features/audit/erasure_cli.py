@@ -105,7 +105,8 @@ def redact(
 ) -> None:
     """Replace a text from standard input, such as a leaked password, with *** in chosen runs.
 
-    This cannot be undone. The command fails if it had to leave out held or unfinished runs.
+    This cannot be undone. The command fails if it had to leave out held or unfinished runs, or
+    files in a working folder.
     """
     if not (run or job or namespace):
         raise typer.BadParameter("choose the runs with --run, --job or --namespace")
@@ -130,9 +131,13 @@ def redact(
     write("\n".join(_describe(output, dry_run)))
     if count := output["unfinished_runs"]:
         write(f"Left out: {counted(count, 'unfinished run')}. Repeat this once they have ended.")
+    for line in _describe_folder_files(done["folder_files"], dry_run):
+        write(line)
     _list_remains("text", done["remains"])
     if not dry_run and (output["held_runs"] or output["unfinished_runs"]):
         refuse("some of the chosen runs were left out, so the text may still be readable")
+    if not dry_run and any(file["kept_because"] for file in done["folder_files"]):
+        refuse("some files in working folders were kept, so the text may still be readable")
 
 
 def _jobs_and_namespaces(
@@ -172,6 +177,20 @@ def _describe(output: types.OutputChanges, is_preview: bool) -> Iterator[str]:
         yield from rows(files, ("job", "run", "name", "reason"), whole=("run", "name", "reason"))
     if count := output["held_runs"]:
         yield f"Left out: {counted(count, 'run')} under a legal hold. Lift it, and repeat this."
+
+
+def _describe_folder_files(
+    files: list[types.RedactedFolderFile], is_preview: bool
+) -> Iterator[str]:
+    for file in files:
+        problem = file["unsearchable_because"]
+        finding = f"cannot be searched ({problem})" if problem else "has the text"
+        subject = f"{file['name']} in the working folder of {file['job']} {finding}"
+        if reason := file["kept_because"]:
+            command = ["chronosctl", "job", "folder", file["job"], file["name"], "--clear"]
+            yield f"{subject}, and is kept, because {reason}. To delete it: {shlex.join(command)}"
+        else:
+            yield f"{subject}, and {'would be' if is_preview else 'was'} deleted."
 
 
 def _list_other_namespaces(person: str, others: list[types.UnchangedNamespace]) -> None:

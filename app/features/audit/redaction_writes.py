@@ -11,7 +11,14 @@ from app.api.deps import instant
 from app.api.job_lookup import find_job_id
 from app.api.problems import Refusal, invalid
 from app.features.audit.chosen_runs import ChosenRun, Match, Selection, search
-from app.features.audit.schemas import ChangedJob, ChosenRuns, OutputChanges, RedactText
+from app.features.audit.folder_redaction import FolderRedaction
+from app.features.audit.schemas import (
+    ChangedJob,
+    ChosenRuns,
+    OutputChanges,
+    RedactText,
+    TextRedacted,
+)
 from app.features.logs.redaction import LABEL, RedactionApplier, replacer_of
 from app.node.services import Services
 from engine.core import limits
@@ -110,7 +117,7 @@ class Redactor:
                 await self._node.get(RedactionApplier).apply(redaction)
 
 
-async def redact_secret(services: Services, actor: str, request: RedactText) -> OutputChanges:
+async def redact_secret(services: Services, actor: str, request: RedactText) -> TextRedacted:
     """Replace a text in the chosen runs that have ended and are not held, or preview that."""
     await services.gate.proposer.barrier()
     redactor = Redactor(services, actor)
@@ -120,7 +127,12 @@ async def redact_secret(services: Services, actor: str, request: RedactText) -> 
         runs = [match.run for match in found.matches if not match.run.is_held]
         await redactor.propose(request.text, "", runs, found.incidents)
         await redactor.apply()
-    return summarize(found.matches, found.unfinished)
+    folders = FolderRedaction(services.context, replacer, actor, is_preview=request.dry_run)
+    return {
+        "output": summarize(found.matches, found.unfinished),
+        "folder_files": await folders.redact(found.jobs),
+        "remains": list(NOT_REDACTED),
+    }
 
 
 def summarize(matches: Sequence[Match], unfinished: Sequence[ChosenRun]) -> OutputChanges:

@@ -17,20 +17,16 @@ from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import ApiRouter, check, needs
 from app.features.executions.queries import find_execution
 from app.features.files.copier import ContentGone
-from app.features.files.node_files import NodeFiles
+from app.features.files.folder_writes import FolderWrites, store_without
 from app.features.files.schemas import ClearedFolder, FolderFile, WorkingFolder
 from app.features.files.transfers import BINARY, DOWNLOAD, DOWNLOAD_HEADERS
 from app.features.files.working_folders import WorkingFolders
-from app.node.context import NodeContext
-from app.writes.gate import Gate
 from app.writes.job_refs import lookup_job
 from engine.core.clock import rfc3339
-from engine.core.ids import JobId, qualified_ref
+from engine.core.ids import qualified_ref
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.store import CHUNK_BYTES
 from engine.model.jobs.job import Job
-from engine.model.runs.working_folder import MergedCommits
-from engine.state.messages.working_folders import ClearWorkingFolder
 from engine.state.view import View
 
 router = ApiRouter(prefix="/api/v1/jobs", needs="execution:read", tags=["jobs"])
@@ -42,18 +38,6 @@ Before = Annotated[
     bool, Query(description="With `run`, leave out the changes of the attempts that failed.")
 ]
 _READ = [Depends(confirm_read)]
-
-
-class FolderWrites:
-    """Write operations on working folders."""
-
-    def __init__(self, gate: Gate):
-        self._proposer = gate.proposer
-
-    async def clear(
-        self, job_id: JobId, rest: MergedCommits | None, *, actor: str, request_id: str
-    ) -> None:
-        await self._proposer.propose(ClearWorkingFolder(id=job_id, rest=rest), actor, request_id)
 
 
 def _job(request: Request, ref: str, permission: str = "execution:read") -> Job:
@@ -145,19 +129,14 @@ async def clear_working_folder(
     name: Annotated[str, Query(description="Delete only this file.")] = "",
 ) -> Reply[ClearedFolder]:
     """Delete what runs have left in a job's working folder. Its next run starts with its code."""
-    services = services_of(request)
+    services, node = services_of(request), node_of(request)
     job = _job(request, ref, "job:delete")
-    rest = await _store_without(node_of(request), job, name) if name else None
+    rest = None
+    if name:
+        commits = node.view.folder_commits(job.id)
+        if name not in (await node.get(WorkingFolders).state(job.id, commits)).entries:
+            raise not_found("file", name, "list the working folder to see its files")
+        rest = await store_without(node, job.id, commits, [name])
     writes = services.gate.writer(FolderWrites)
     await writes.clear(job.id, rest, actor=actor_of(request), request_id=key)
     return answer({"job_id": job.id})
-
-
-async def _store_without(node: NodeContext, job: Job, name: str) -> MergedCommits:
-    """Put a state of a job's folder that lacks one file on a majority of the nodes."""
-    folders, commits = node.get(WorkingFolders), node.view.folder_commits(job.id)
-    if name not in (await folders.state(job.id, commits)).entries:
-        raise not_found("file", name, "list the working folder to see its files")
-    rest = await folders.merged_without(job.id, commits, name)
-    await node.get(NodeFiles).secure(dict.fromkeys(await folders.content(job.id, [rest.layer])))
-    return rest

@@ -52,6 +52,10 @@ class WorkingFolders:
         await self._copier.fetch(content)
         return self._store.path(content)
 
+    async def layer(self, job_id: JobId, digest: str) -> Layer:
+        path = await self.path(job_id, digest)
+        return await asyncio.to_thread(lambda: decode_layer(path.read_bytes()))
+
     async def state(self, job_id: JobId, commits: Commits) -> Merged:
         async def read(digest: str) -> bytes:
             return await asyncio.to_thread((await self.path(job_id, digest)).read_bytes)
@@ -82,16 +86,22 @@ class WorkingFolders:
         if sum(map(len, commits)) <= 1:
             return None
         with suppress(OSError):  # on a full disk, the layers stay as they are
-            return await self.merged_without(job_id, commits, "")
+            return await self.merged_without(job_id, commits, (), always_repacks=False)
         return None
 
-    async def merged_without(self, job_id: JobId, commits: Commits, path: str) -> MergedCommits:
-        """Store some commits as one layer that lacks a path. It also raises `OSError`."""
+    async def merged_without(
+        self, job_id: JobId, commits: Commits, left_out: Iterable[str], *, always_repacks: bool
+    ) -> MergedCommits:
+        """Store some commits as one layer that lacks some paths. It also raises `OSError`.
+
+        Without a repack, the bytes of a small file stay in the pack that it shares with others.
+        """
         layer = as_first_layer((await self.state(job_id, commits)).entries)
-        layer.pop(path, None)
+        for path in left_out:
+            layer.pop(path, None)
         packs = {entry.pack for entry in layer.values() if entry.pack and entry.size}
         paths = {pack: await self.path(job_id, pack) for pack in packs}
-        digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths)
+        digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths, always_repacks)
         return MergedCommits(commits=commits, layer=digest)
 
     async def check_new_code(self, job_id: JobId, code: ContentId) -> None:
@@ -109,7 +119,9 @@ class WorkingFolders:
         except Refused as refusal:
             raise InvalidDocument([Problem("code", str(refusal))]) from None
 
-    def _store_merged(self, job_id: JobId, layer: Layer, packs: dict[str, Path]) -> str:
+    def _store_merged(
+        self, job_id: JobId, layer: Layer, packs: dict[str, Path], always_repacks: bool
+    ) -> str:
         def save(chunks: Iterable[bytes]) -> str:
             return self._store.add(Area.FOLDERS, job_id, chunks).digest
 
@@ -117,7 +129,7 @@ class WorkingFolders:
         used_bytes = sum(entry.size for entry in packed.values())
         unused_bytes = sum(path.stat().st_size for path in packs.values()) - used_bytes
         is_scattered = len(packs) > SPARE_PACKS + used_bytes // PACK_BYTES
-        if is_scattered or unused_bytes > max(used_bytes, PACK_BYTES):
+        if always_repacks or is_scattered or unused_bytes > max(used_bytes, PACK_BYTES):
             packer = Packer(layer, save)
             for path, entry in sorted(packed.items()):
                 with packs[entry.pack].open("rb") as pack:

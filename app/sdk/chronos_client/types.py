@@ -8617,6 +8617,17 @@ class RedactText(TypedDict):
     """The text, such as a leaked password. It is stored only in encrypted form."""
 
 
+class RedactedFolderFile(TypedDict):
+    """A file in a job's working folder that contains the text, or cannot be searched."""
+
+    job: str
+    name: str
+    unsearchable_because: str
+    """Why not all of it can be read. It is empty if the text was found."""
+    kept_because: str
+    """Why the file stays. It is empty if the file is deleted."""
+
+
 class Redis(TypedDict):
     """Options for writing a message to a Redis stream, list or channel."""
 
@@ -11929,6 +11940,7 @@ class TextRedacted(TypedDict):
     """The result of a redaction, or its preview."""
 
     output: OutputChanges
+    folder_files: list[RedactedFolderFile]
     remains: list[str]
     """Locations where the text may still appear."""
 

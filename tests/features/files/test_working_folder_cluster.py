@@ -366,3 +366,32 @@ def test_a_folder_moves_between_workers_and_survives_the_leader_s_disk(tmp_path)
         project.apply(job("reader", reader, code=".", dependencies=["roaming"]))
         assert int(project.succeed("reader")["response"]) == 4 << 20
         wait_for(lambda: not [*tmp_path.glob("[ab]/working-folders/stored/*/*")])
+
+
+def test_a_redaction_deletes_a_folder_s_logs_and_names_its_data(project, tmp_path):
+    leak = "echo hunter$((20+2))"
+    write = f"{leak} > etl.log; {leak} | gzip > rows.csv.gz; echo 7 > count"
+    project.apply(job("leaking", f"{write}; ! [ -e {tmp_path}/fail ] || ! {leak} > dump", code="."))
+    project.succeed("leaking")
+    (tmp_path / "fail").touch()
+    failed = start(project, "leaking")
+    ended(project.node, failed)
+    assert stored(project, "leaking", "dump", "--run", failed) == "hunter22\n"
+
+    def redact(*options):
+        command = ("access", "audit", "redact", "--job", "leaking", *options)
+        return project.try_ctl(*command, typed="hunter22")
+
+    assert "etl.log in the working folder of default/leaking has" in redact("--dry-run").stdout
+    assert stored(project, "leaking", "etl.log") == "hunter22\n"
+
+    done = redact()
+    assert done.exit_code == 1
+    assert "chronosctl job folder default/leaking rows.csv.gz --clear" in done.stdout
+    listing = project.node.request("GET", "/api/v1/jobs/default/leaking/folder")["files"]
+    assert [file["name"] for file in listing] == ["count", "rows.csv.gz"]
+    assert project.try_ctl("job", "folder", "leaking", "dump", "--run", failed).exit_code
+
+    project.ctl("job", "folder", "leaking", "rows.csv.gz", "--clear", "--yes")
+    assert redact().exit_code == 0
+    assert stored(project, "leaking", "count") == "7\n"
