@@ -33,11 +33,11 @@ jobs:
       - run: make test-quick
 
   # Pushes and pull requests run the gate. The nightly run and a manual one run all tests, in six
-  # shards. Together they take up to two hours, so each has twice the time that it needs.
+  # shards.
   tests:
     name: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'Gate' || format('All tests ({0} of 6)', matrix.shard) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 30 || 60 }}
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -59,7 +59,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run --since=${{ github.event.pull_request.base.sha || github.event.before }}
         if: github.event_name == 'push' || github.event_name == 'pull_request'
       - run: .ci/run --all --shard=${{ matrix.shard }}/6
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -11,6 +11,7 @@ from xdist.scheduler import LoadFileScheduling
 
 from tests.kit import programs
 from tests.kit.core import is_core_module
+from tests.kit.gate import changed_files, fill_gate
 from tests.kit.groups import GROUPS, SERVERS, has_gate_tests, is_in_group
 from tests.kit.shards import assign_shards, parse_shard
 
@@ -41,6 +42,7 @@ A batch starts at the position of its first module. Its modules must not overrid
 BATCH_CONTINUES = pytest.StashKey[bool]()
 """Whether the next test is in the same batch as the one that is being torn down."""
 SHARDS = pytest.StashKey[dict[str, int]]()
+GATE_FILLING = pytest.StashKey[set[str]]()
 
 
 def batch_of(nodeid):
@@ -85,11 +87,20 @@ def pytest_addoption(parser):
     parser.addoption(
         "--shard", type=parse_shard, metavar="K/N", help="run one of N equal parts of a suite"
     )
+    parser.addoption(
+        "--changed-since",
+        metavar="COMMIT",
+        help="fill the budget of the group `gate` with cheap modules and those of the changed code",
+    )
     parser.addoption("--shuffle", type=int, metavar="SEED", help="run a suite in a random order")
     parser.addoption("--no-skips", action="store_true", help="fail tests that would be skipped")
 
 
 def pytest_configure(config):
+    config.stash[GATE_FILLING] = set()
+    if since := config.getoption("changed_since"):
+        changed = changed_files(config.rootpath, since)
+        config.stash[GATE_FILLING] = fill_gate(config.rootpath, changed).modules
     if shard := config.getoption("shard"):
         if config.getoption("record_cpu", False):
             raise pytest.UsageError("--record-cpu would change the shards: use only one of them")
@@ -120,7 +131,7 @@ def pytest_ignore_collect(collection_path, config):
         is_core = group in ("core", "rest") and is_core_module(module, config.rootpath)
         is_left_out = not is_core if group == "core" else is_core
         return bool(is_left_out or EXTENDED_MODULE.search(source)) or None
-    if group == "gate":
+    if group == "gate" and module not in config.stash[GATE_FILLING]:
         return not has_gate_tests(collection_path, config.rootpath) or None
     if suite == "check" and collection_path.parent.name != "tidy":
         return "mark.convention" not in source or None
@@ -141,9 +152,11 @@ def _suites(item):
 def _is_in_group(item, group):
     if group == "rest":
         return not _is_in_group(item, "core")
+    module = item.nodeid.partition("::")[0]
+    if group == "gate" and module in item.config.stash[GATE_FILLING]:
+        return True
     if group != "core":
         return group is None or is_in_group(item, group)
-    module = item.nodeid.partition("::")[0]
     return _has_marker(item, {"main_path"}) or is_core_module(module, item.config.rootpath)
 
 

@@ -12,12 +12,13 @@ from tests.kit.scratch_tree import write_files
 pytestmark = pytest.mark.external
 
 STAND_IN = '#!/bin/sh\necho "${0##*/} $*" >> calls\n[ "$1" != "$FAILING" ]\n'
+GIT = '#!/bin/sh\n[ "$1" != merge-base ] || echo "before-${3#*/}"\n'
 
 
 def ci_run(root, *arguments, failing="nothing"):
     """Return the finished process, and its calls of `make` and of the list of failures."""
     programs = ("bin/make", "bin/apt-get", "bin/git", ".venv/bin/python")
-    write_files(root, dict.fromkeys(programs, STAND_IN) | {"calls": ""})
+    write_files(root, dict.fromkeys(programs, STAND_IN) | {"bin/git": GIT, "calls": ""})
     write_files(root, {".ci/run": (ROOT / ".ci/run").read_text()})
     for program in programs:
         (root / program).chmod(0o755)
@@ -40,8 +41,13 @@ def test_the_gate_leaves_nothing_out(tmp_path):
         "make check",
         "make test",
         "make test-quick OPTIONS=--group=rest",
-        "make test-extended GROUP=gate OPTIONS=",
+        "make test-extended GROUP=gate OPTIONS=--changed-since=before-main",
     }
+
+
+def test_the_gate_takes_the_commit_before_the_change(tmp_path):
+    _, calls = ci_run(tmp_path, "--since=v1")
+    assert "make test-extended GROUP=gate OPTIONS=--changed-since=before-v1" in calls
 
 
 @pytest.mark.parametrize("stage", ["check", "test-quick", "test-extended"])
