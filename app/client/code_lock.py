@@ -20,6 +20,7 @@ from pathlib import Path, PurePosixPath
 from typing import Any, Final, NamedTuple
 
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
+from packaging.version import Version
 
 from app.client.ignore_rules import decode_loosely
 from app.client.lock_credentials import credential_problem
@@ -35,6 +36,8 @@ LOCK_TIMEOUT_S: Final = 600
 SAVED_LOCKS: Final = ".chronos/pylock*.toml"
 _MINOR_VERSIONS: Final = (*range(11, 30), 10, 9, 8)
 """The versions of Python 3 in the order of preference. The SDK needs 3.11 or later."""
+_DBT_FOR_PYTHON_3_14: Final = Version("1.12.dev0")
+"""Earlier versions of dbt Core install on Python 3.14 and later, but fail at their first import."""
 _SDK: Final = re.compile(r"\bchronos[-_.]client\b", re.IGNORECASE)
 _SDK_OVERRIDE: Final = "chronos-client; python_version < '0'"
 """Keeps uv from looking for the SDK in an index. It is not published, and machines supply it."""
@@ -120,7 +123,7 @@ def lock_of(
         is_current = f'declared = "{declared}"' in earlier_text
         # A stored or saved lock may have credentials, which must not be used again.
         if is_current and not credential_problem(parse_toml(earlier_text, LOCK), declared_text):
-            return lock
+            return _with_python_for_dbt(lock, lowest, python)
         previous = previous or earlier_text.partition(_OWN_TABLE)[0]
     members = _member_folders(folder, declaration)
     if resolve:
@@ -130,7 +133,23 @@ def lock_of(
         resolved = _resolve(folder, declaration, lowest, previous)
     if problem := credential_problem(parse_toml(resolved, "the lock"), declared_text):
         raise InvalidDocument([problem])
-    return _with_settings(resolved, declared, python, members)
+    return _with_python_for_dbt(_with_settings(resolved, declared, python, members), lowest, python)
+
+
+def _with_python_for_dbt(lock: bytes, lowest: str, python: str) -> bytes:
+    """Exclude the interpreters on which the locked dbt fails, unless the project asks for one."""
+    is_range = python.endswith(f">={lowest}")
+    if b"dbt-core" not in lock or not is_range or Version(lowest) >= Version("3.14"):
+        return lock
+    versions = [
+        Version(package["version"])
+        for package in parse_toml(lock.decode(errors="replace"), LOCK).get("packages", ())
+        if package.get("name") == "dbt-core" and "version" in package
+    ]
+    if not versions or max(versions) >= _DBT_FOR_PYTHON_3_14:
+        return lock
+    before, after = (f"\npython = {json.dumps(each)}" for each in (python, f"{python},<3.14"))
+    return lock.replace(before.encode(), after.encode())
 
 
 def template_commands(document: Mapping[str, Any]) -> list[str]:

@@ -13,7 +13,6 @@ FILES = {
         [project]
         name = "shop"
         version = "1"
-        requires-python = ">=3.11,<3.14"
         dependencies = ["dbt-core==1.11.17", "dbt-duckdb==1.11.1"]
     """,
     "dbt_project.yml": "name: shop\nprofile: shop\nflags: {send_anonymous_usage_stats: false}\n",

@@ -133,6 +133,25 @@ def test_a_projects_own_lock_with_a_credential_is_refused(tmp_path):
         pack(tmp_path, [], io.BytesIO())
 
 
+@pytest.mark.parametrize(
+    ("dbt", "files", "python"),
+    [
+        ("1.11.17", {}, ">=3.11,<3.14"),
+        ("1.11.17", {"pyproject.toml": '[project]\nrequires-python = ">=3.14"'}, ">=3.14,>=3.14"),
+        ("1.11.17", {".python-version": "3.12"}, "3.12"),
+        ("1.12.0", {}, ">=3.11"),
+    ],
+)
+def test_dbt_gets_a_python_on_which_it_starts(tmp_path, index, dbt, files, python):
+    index.publish("dbt_core", dbt)
+    (index.folder / "dbt_core").rename(index.folder / "dbt-core")
+    write_files(tmp_path, {"requirements.txt": "dbt-core"} | files)
+    lock = lock_of(tmp_path, names(tmp_path), [])
+    assert tomllib.loads(lock.decode())["tool"]["chronos"]["python"] == python
+    without_limit = lock.replace(b",<3.14", b"")
+    assert lock_of(tmp_path, names(tmp_path), [], [without_limit]) == lock
+
+
 def test_a_new_package_leaves_the_others_at_their_versions(tmp_path, index):
     write_files(tmp_path, {"requirements.txt": "tiny"})
     earlier = lock_of(tmp_path, ["requirements.txt"], [])
