@@ -63,16 +63,22 @@ class ApiPolicy(Policy):
 
     def is_open_to_any_user(self, request: Request) -> bool:
         """Return whether a request needs no permission, or has its credentials checked."""
-        if self._authenticates:
-            return True
         path = request.path
         if path.startswith("/internal/") and path != exposure.PATH:
             # The peer token is derived from this secret, so without one anyone can compute it.
-            return bool(self._config.cluster.raft.secret) and is_open(path)
+            return bool(self._config.cluster.raft.secret) and (self._authenticates or is_open(path))
+        if self._authenticates:
+            return True
         if path == self._config.metrics.prometheus.path:
             return self._config.metrics.prometheus.enabled
         # Without authentication, the AWS-compatible routes do not check signatures.
         return is_open(path) and not path.startswith("/aws/")
+
+    def missing_credentials(self) -> tuple[str, str]:
+        """Name the Raft secret on a node with logins, where only its peers' routes are refused."""
+        if self._authenticates:
+            return "Raft secret", "set cluster.raft.secret on all nodes"
+        return super().missing_credentials()
 
     def exposure(self) -> Exposure:
         """Return whether this node authenticates callers or is restricted to trusted users."""

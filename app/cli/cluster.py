@@ -33,7 +33,7 @@ def node_command(number: int, folder: Path, http: list[str], raft: list[str]) ->
 def node_environment(config: Config) -> dict[str, str]:
     """Return the nodes' environment, with a random Raft secret if they have none.
 
-    Without one, another user of the machine could pose as a node.
+    It encrypts their traffic, and keeps the nodes of other local clusters out.
     """
     environment = dict(os.environ)
     if not config.cluster.raft.secret:

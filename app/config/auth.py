@@ -99,7 +99,8 @@ class AuthSettings(Section):
 
     `none` is refused unless every listener is on loopback. If `type` is not set, a node that
     listens on other addresses requires authentication. With `none`, only the node's own user,
-    root and `trusted_users` can read or change anything.
+    root and `trusted_users` can read or change anything. Without a Raft secret, only they can run
+    a peer.
     """
 
     type: Literal["none", "api_key"] = "none"

@@ -34,6 +34,8 @@ def raft_config(config: Config) -> RaftConfig:
         data_dir=config.cluster.data_dir / "raft",
         secret=raft.secret,
         previous_secret=raft.previous_secret,
+        trusted_uids=config.auth.trusted_uids(),
+        trusts_everyone=config.auth.trusts_everyone,
         heartbeat_timeout_us=raft.heartbeat_timeout_us,
         election_timeout_us=raft.election_timeout_us,
         snapshot_interval_us=raft.snapshot_interval_us,

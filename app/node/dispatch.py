@@ -42,11 +42,9 @@ class Dispatch:
 
     def __init__(self, replication: Replication, hooks: NodeHooks, targets_max: int):
         config, view = replication.config, replication.view
-        if config.dispatcher.runs_commands and config.auth.type == "none":
-            if config.auth.trusts_everyone:
-                log.warning("every local user can run commands, as auth.trusted_users contains *")
-            if replication.tokens and not config.cluster.raft.secret:
-                log.warning("every local user can reach the Raft port; set cluster.raft.secret")
+        is_open = config.auth.type == "none" and config.auth.trusts_everyone
+        if config.dispatcher.runs_commands and is_open:
+            log.warning("every local user can run commands, as auth.trusted_users contains *")
         self._replication = replication
         self._hooks = hooks
         self.outbox = Outbox(replication.id, replication.store)

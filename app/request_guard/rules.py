@@ -96,6 +96,10 @@ class Policy(ABC):
         """Return whether any operating system user of this machine may make this request."""
         return False
 
+    def missing_credentials(self) -> tuple[str, str]:
+        """Return what the node lacks to identify a caller in another way, and how to add it."""
+        return "logins", "set auth.type to api_key"
+
     def expects_json(self, request: Request) -> bool:
         """Return whether a request is for a route to which the server's pages post no forms."""
         return False
@@ -220,8 +224,9 @@ async def check_user(request: Request, policy: Policy) -> Rejection | None:
     if uid in (ROOT_UID, os.geteuid()) or await policy.accepts_user(request):
         return None
     user = "an unidentified user" if uid is None else f"another user (uid {uid})"
-    reason = f"is from {user}, and the node has no logins"
-    hint = "set auth.type to api_key, or add the user to the node's auth.trusted_users"
+    lacking, remedy = policy.missing_credentials()
+    reason = f"is from {user}, and the node has no {lacking}"
+    hint = f"{remedy}, or add the user to the node's auth.trusted_users"
     if uid is None:
         hint += ' (only "*", which trusts everyone, matches an unidentified user)'
     return Rejection(Problem("Connection", reason, hint))

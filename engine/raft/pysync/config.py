@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import ipaddress
+import os
 from dataclasses import dataclass
 from pathlib import Path
 
 _SECRET_CHARS_MIN = 16
+_ROOT_UID = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,6 +25,9 @@ class RaftConfig:
         data_dir: the directory for the journal and the snapshot.
         secret: the cluster's shared secret; required unless all nodes are on loopback.
         previous_secret: the secret being replaced, still accepted from nodes that use it.
+        trusted_uids: without a secret, the local users who may run a peer, besides the node's own
+            user and root.
+        trusts_everyone: whether every local user may.
         heartbeat_timeout_us: the shortest silence after which a follower stands for election.
         election_timeout_us: the longest silence before a follower stands for election.
         snapshot_interval_us: a snapshot is taken at least this often, if anything changed.
@@ -41,6 +46,8 @@ class RaftConfig:
     data_dir: Path
     secret: str = ""
     previous_secret: str = ""
+    trusted_uids: tuple[int, ...] = ()
+    trusts_everyone: bool = False
     heartbeat_timeout_us: int = 500_000
     election_timeout_us: int = 1_000_000
     snapshot_interval_us: int = 30_000_000
@@ -72,6 +79,13 @@ class RaftConfig:
     def secrets(self) -> tuple[str, ...]:
         """The shared secrets that cluster members may use, newest first."""
         return tuple(filter(None, (self.secret, self.previous_secret)))
+
+    @property
+    def peer_uids(self) -> frozenset[int] | None:
+        """The local users who may run a peer, or None if the user does not matter."""
+        if self.secret or self.trusts_everyone:
+            return None
+        return frozenset({_ROOT_UID, os.geteuid(), *self.trusted_uids})
 
 
 def _loopback(address: str) -> bool:

@@ -212,8 +212,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def receive_visit(self, peer: Hello) -> None:
         """Act on a hello that arrived outside of a link.
 
-        Without a secret, any local user could send one, so a single node then ignores it, except
-        while it looks for the cluster from which it was restored.
+        Without a secret, a node of any local cluster could send one, so a single node then ignores
+        it, except while it looks for the cluster from which it was restored.
         """
         has_room = peer.address in self.heard or len(self.heard) < HELLOS_MAX
         is_expected = self.encryptor or self._contacts or self.committed.former_members

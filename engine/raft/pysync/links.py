@@ -30,11 +30,11 @@ Links = ExpiringValue[LinkFault]
 class FaultInjectingTransport(VisitingTransport):
     """A transport whose links can be cut or slowed by chaos experiments."""
 
-    def __init__(self, links: Links, *args: Any) -> None:
+    def __init__(self, links: Links, *args: Any, **kwargs: Any) -> None:
         self._links = links
         self._delayed: deque[tuple[float, Any, Callable[[], Any]]] = deque()
         """The delayed messages, each as (release time, peer, function that delivers it)."""
-        super().__init__(*args)
+        super().__init__(*args, **kwargs)
 
     def _is_cut(self, node: Any) -> bool:
         link_fault = self._links.value

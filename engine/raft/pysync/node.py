@@ -148,7 +148,7 @@ class RaftNode:
             config.peers,
             config.data_dir,
             self._machine,
-            partial(FaultInjectingTransport, self.links),
+            partial(FaultInjectingTransport, self.links, peer_uids=config.peer_uids),
             self._time,
             name=config.name,
             is_standby=config.is_standby,

@@ -21,11 +21,11 @@ VISITS_MAX: Final = 64
 class VisitingTransport(PeerTransport):
     """A transport that also visits the peers that should connect to it but do not."""
 
-    def __init__(self, *args: Any) -> None:
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
         self._visits: dict[Connection, float] = {}
         """Incoming and outgoing visits, with the times at which they are closed."""
         self._next_visits_at = 0.0
-        super().__init__(*args)
+        super().__init__(*args, **kwargs)
 
     def _onTick(self) -> None:  # noqa: N802  # the library's name
         super()._onTick()
@@ -42,7 +42,7 @@ class VisitingTransport(PeerTransport):
 
     def _visit(self, node: Any) -> None:
         connection = Connection(poller=self._syncObj._poller)
-        connection.encryptor = self._syncObj.encryptor
+        connection.encryptor, connection.peer_uids = self._syncObj.encryptor, self._peer_uids
         connection.setOnConnectedCallback(partial(self._introduce, connection))
         connection.connect(node.ip, node.port)
         self._begin_visit(connection)

@@ -17,6 +17,8 @@ This fixes the following defects in PySyncObj:
   one that is accepted but gets no response blocks it forever. Here both time out.
 - The library assumes that the node that responds is the one dialed, but addresses, such as those of
   pods, are reused. Each message names its sender, so that one node is never counted as two.
+
+Without a secret, all nodes are on one machine, and the kernel names the user of each peer.
 """
 
 from __future__ import annotations
@@ -37,6 +39,7 @@ from pysyncobj.poller import POLL_EVENT_TYPE
 from pysyncobj.tcp_connection import CONNECTION_STATE
 from pysyncobj.transport import TCPTransport
 
+from engine.core.system.socket_owner import peer_uid
 from engine.raft.pysync.library import log, now
 from engine.raft.pysync.messages import well_formed
 from engine.raft.pysync.seal import Session
@@ -85,10 +88,15 @@ def unpack(data: bytes) -> Any:
 
 
 class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc]  # untyped library
-    """One TCP link between Raft peers, with size limits, encryption and zero-copy buffers."""
+    """One TCP link between Raft peers, with size limits, encryption and zero-copy buffers.
+
+    Attributes:
+        peer_uids: the local users from whom it accepts messages, or None for any.
+    """
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self.is_outgoing = False
+        self.peer_uids: frozenset[int] | None = None
         self._secret_index = 0
         self._reset()
         super().__init__(*args, **kwargs)
@@ -97,7 +105,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         self._out: collections.deque[memoryview] = collections.deque()
         self._out_bytes = 0
         self._in = bytearray()
-        self._proven = False
+        self._proven = self._has_checked_user = False
         self._session: Session | None = None
 
     def connect(self, host: str, port: int) -> bool:
@@ -179,6 +187,8 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
     def _TcpConnection__processParseMessage(self) -> Any:  # noqa: N802  # the library's name
         if len(self._in) < _LENGTH.size:
             return None
+        if problem := self._check_user():
+            return self._refuse(problem)
         (size,) = _LENGTH.unpack_from(self._in)
         if size > (FRAME_BYTES_MAX if self._proven else STRANGER_BYTES_MAX):
             return self._refuse("frame too long")
@@ -198,6 +208,24 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         if message is None:
             return self._refuse("empty message")
         return message
+
+    def _check_user(self) -> str:
+        """Return why the peer's user is refused, if it is.
+
+        This waits for the first message, because a socket has no user until it is accepted. Until
+        then, a peer receives nothing from the log.
+        """
+        if self.peer_uids is None or self._has_checked_user:
+            return ""
+        uid = peer_uid(self._TcpConnection__socket)
+        if uid in self.peer_uids:
+            self._has_checked_user = True
+            return ""
+        user = "an unidentified user" if uid is None else f"another user (uid {uid})"
+        return (
+            f"the peer belongs to {user}; set cluster.raft.secret on all nodes, or add the user to "
+            "auth.trusted_users"
+        )
 
     @property
     def proven(self) -> bool:
@@ -292,9 +320,13 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
     Attributes:
         unknown_nodes: unknown nodes that claimed to be members, with the time of their last
             connection.
+
+    Args:
+        peer_uids: the local users who may run a peer, or None for any.
     """
 
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
+    def __init__(self, *args: Any, peer_uids: frozenset[int] | None, **kwargs: Any) -> None:
+        self._peer_uids = peer_uids
         self.unknown_nodes: dict[str, float] = {}
         self._responders: dict[Any, Any] = {}
         """For each peer whose DNS name is out of date, the member found at its address."""
@@ -338,6 +370,14 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
             return True
         del self._responders[node]
         return False
+
+    def _onNewIncomingConnection(self, conn: Connection) -> None:  # noqa: N802  # the library's name
+        conn.peer_uids = self._peer_uids
+        super()._onNewIncomingConnection(conn)
+
+    def _onOutgoingConnected(self, conn: Connection) -> None:  # noqa: N802  # the library's name
+        conn.peer_uids = self._peer_uids
+        super()._onOutgoingConnected(conn)
 
     def _onIncomingMessageReceived(self, conn: Any, message: Any) -> None:  # noqa: N802  # the library's name
         if self._syncObj.encryptor and not conn.sendRandKey:

@@ -151,6 +151,16 @@ async def test_the_settings_decide_whether_other_users_are_refused(
         assert await is_refused(client) == refused
 
 
+@pytest.mark.parametrize(("secret", "refused"), [("", True), ("sixteen characters", False)])
+async def test_logins_do_not_open_the_routes_of_peers_that_have_no_secret(
+    tmp_path, call_as, secret, refused
+):
+    async with api(tmp_path, auth=WITH_KEYS, cluster={"raft": {"secret": secret}}) as client:
+        call_as(OTHER_UID)
+        response = await client.get("/internal/plugins", headers={"x-chronos-peer": "peer-token"})
+        assert ("auth.trusted_users" in response.text) == refused
+
+
 @pytest.mark.parametrize(("uid", "status"), [(os.geteuid(), 201), (OTHER_UID, 403), (None, 403)])
 def test_the_user_is_identified_behind_a_wrapper_of_receive(tmp_path, monkeypatch, uid, status):
     def wrapped(app):
