@@ -1,7 +1,8 @@
 r"""Finds the passwords that are written in a command, hides them, and restores them.
 
 A job with one is refused, so only unmistakable forms count: the options of programs that are known
-to take a password, and names and values that `is_credential` accepts.
+to take a password, and names with values. The less clear a name is, the more its value must look
+like a password or a key.
 
 >>> hide_passwords("PGPASSWORD=hunter2 pg_dump shop | ssh -p2222 vault")
 'PGPASSWORD=*** pg_dump shop | ssh -p2222 vault'
@@ -16,7 +17,7 @@ from functools import cache, lru_cache
 from typing import Final, NamedTuple
 
 from engine.model.credentials.recognition import is_credential, looks_generated, may_name_credential
-from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.redaction import HIDDEN, words_of
 
 ARGUMENT_SEPARATOR: Final = "\x1f"
 """Joins a list of arguments into one text, from which it can be split again."""
@@ -31,39 +32,76 @@ _VALUE: Final = (
 _ARGUMENTS: Final = r"""(?:"[^"]*+"|'[^']*+'|\\\n|[^\n;|&"'`]){0,300}?"""
 """Some arguments of the same program."""
 _PROGRAM_START: Final = r"""(?:(?<![^\s;|&("'`])|(?<=bin/))"""
-_SERVICE_AS_ARGUMENT: Final = re.compile(
-    rf"(?<![^\s;|&(\"'`])(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir){_BLANK}(mysql|mariadb|mongo)(?=\s)"
+_NAME_AS_ARGUMENT: Final = re.compile(
+    r"""(?<![^\s;|&("'`])(?!(?<=sudo )-[EHin]\s)(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir)"""
+    rf"{_BLANK}(mysql|mariadb|mongo|zip|rar|7z)(?=\s)"
 )
-"""Matches a name that here is a user's, a host's or a container's, as in `sudo -u mysql`."""
+"""Matches a name that here is a user's, a host's or a format's, as in `sudo -u mysql`."""
 _MYSQL: Final = r"mysql(?:dump|admin|check|import|pump|show|binlog|sh)?|mariadb(?:-\w+)?"
+_GAP: Final = f"(?:{_BLANK})?"
+
+
+def _after_user(option: str, separator: str) -> str:
+    """Return the pattern of what precedes the password in a login such as `-u ann:hunter2`."""
+    return rf"""(?:{option})(?:=|{_BLANK})?["']?[^\s{separator}'"]{{0,128}}+{separator}"""
+
+
 _PASSWORD_OPTIONS: Final = {
-    _MYSQL: "-p",
-    r"mongo(?:sh|dump|restore|export|import)?|(?:docker|podman|helm registry) login": f"-p{_BLANK}",
-    "redis-cli|valkey-cli": f"(?:-a|--pass){_BLANK}",
-    "sqlcmd|bcp": f"-P(?:{_BLANK})?",
-    "ldap(?:search|add|modify|delete)": f"-w{_BLANK}",
-    "curl": f"""(?:-[A-Za-z]*u(?:{_BLANK})?|--user{_BLANK})["']?[^\\s:'"]*:""",
+    _MYSQL: ("-p",),
+    "7z[arz]?|rar|unrar": ("-h?p",),
+    "zip|unzip": (f"-[a-z0-9]{{0,8}}P{_GAP}",),
+    "mongo(?:sh|dump|restore|export|import)?|(?:docker|podman|helm registry) login"
+    "|cqlsh|rabbitmqadmin|ncftp(?:get|put|ls)": (f"-p{_BLANK}",),
+    "sqlcmd|bcp|ipmitool|mosquitto_[ps]ub": (f"-P{_GAP}",),
+    "redis-cli|valkey-cli": (f"(?:-a|--pass){_BLANK}",),
+    "ldap(?:search|add|modify|delete|whoami)": (f"-w{_GAP}",),
+    "send[eE]mail": (f"-xp{_BLANK}",),
+    "openssl": (f"-k{_BLANK}", f"""-pass(?:in|out|word)?{_BLANK}["']?pass:"""),
+    "curl": (_after_user("-[A-Za-z]*u|--user", ":"), _after_user("-U|--proxy-user", ":")),
+    "lftp": (_after_user("-u", ","),),
+    "smbclient|rpcclient": (_after_user("-U|--user", "%"),),
 }
-"""For some programs, the text that directly precedes a password."""
+"""For some programs, the texts that directly precede a password."""
+_READS_PASSWORD: Final = (
+    r"sudo(?: -\w++)*? -k?S\b|kinit\b"
+    r"|[^\n;|&]{0,300}? (?:--password-stdin|--passphrase-fd[ =]0|-pass(?:in)? stdin)\b"
+)
+"""Matches the commands that read a password from their standard input."""
 _ASKS_FOR_PASSWORD: Final = re.compile(rf"\b(?:psql|pg_\w+|{_MYSQL})\b[^\n;|&]*$")
 """Matches the programs whose `--password` takes no separate value."""
-_PASSWORD_NAME: Final = re.compile(r"(?i)(?:password|passwd|passphrase|_pwd|_pass|sshpass)$")
-_SWITCH: Final = re.compile(
-    r"(?i)(?:no|ask|prompt|with|without|skip|use|require|show|reset|rotate|check|update)[-_]"
+_SEARCHES: Final = re.compile(r"\b[efz]?grep\s[^\n;|&`)]*$")
+"""Matches the programs whose arguments are patterns."""
+_PASSWORD_NAME: Final = re.compile(r"(?i)(?:password|passwd|passphrase|_pwd|_pass)$")
+_ABBREVIATION: Final = re.compile(r"(.*?) ?(?:pass|pwd|pw)")
+"""Matches a name that may abbreviate "password". What precedes the abbreviation decides."""
+_HAS_LOGIN: Final = re.compile(
+    r"(?:db|database|sql|pg|postgres|maria|mongo|redis|oracle|ldap|bind|ftp|ssh|smb|smtp|imap|mail"
+    r"|http|proxy|vpn|admin|root|user|login|auth|store|key|zip|gpg|backup)$"
 )
+_OTHER_MEANING: Final = re.compile(
+    r"\b(?:by|com|over|under|sur|tres|low|high|band|one|two|multi|single|first|second|third|last"
+    r"|final|render|ask|no)$"
+)
+_LETTERS_AND_DIGITS: Final = re.compile(r"(?=.*\d)(?=.*[A-Za-z])[^./]{6,}")
+_SWITCH: Final = re.compile(
+    r"(?i)(?:no|ask|prompt|with|without|skip|use|require|show|reset|rotate|check|update|change"
+    r"|send|generate|force|expire|allow|enable|disable|hide|print|verify)[-_]"
+)
+"""Matches a name that says what to do about a password, such as `--reset-password`."""
 _COUNT: Final = re.compile(r"\d{1,3}|\d*\.\d+")
 _IDENTIFIER: Final = re.compile(r"(?i)(?:0x)?[0-9a-f-]+")
 """Matches hashes, fingerprints and UUIDs."""
+_KEY_CHARS_MIN: Final = 16
 _EXPRESSION: Final = r"[A-Za-z_.]++(?![^\s,;)])"
 """Matches what a script may assign to a lowercase name, as in `password=args.password`."""
 _NOT_A_PASSWORD: Final = re.compile(
     r"\W*|[$<-].*|~?\.{0,2}/.*|%\w|\{.*|.*\$\{.*|.*\.(?:txt|json|pem|key|env|ya?ml|conf|gpg)"
-    r"|(?:\w+://|env:|file:).*",
+    r"|(?:\w+://|env:|file:|fd:|pass:).*|stdin|\d+:\d+",
     re.DOTALL,
 )
-"""Matches variables, options, paths, placeholders and references to a password."""
+"""Matches variables, options, paths, placeholders, port mappings and references to a password."""
 _MAY_HAVE_PASSWORD: Final = re.compile(
-    r"(?i)pass|pwd|token|secret|key|auth|@|mysql|maria|mongo|login|-cli|sqlcmd|bcp|ldap|curl"
+    rf"(?i:pass|pw|token|secret|key|auth)|@|sudo|kinit|sqlplus|pdp|rman|{'|'.join(_PASSWORD_OPTIONS)}"
 )
 
 
@@ -88,7 +126,7 @@ def passwords_in_command(command: str) -> tuple[Password, ...]:
 @lru_cache(maxsize=256)  # a job is shown far more often than it changes
 def _search(command: str) -> tuple[Password, ...]:
     found: list[Password] = []
-    for password in sorted([*_by_position(command), *_by_name(command)]):
+    for password in sorted([*_by_program(command), *_by_position(command), *_by_name(command)]):
         is_literal = password.value == HIDDEN or not _NOT_A_PASSWORD.fullmatch(password.value)
         if is_literal and (not found or found[-1].end <= password.start):
             found.append(password)
@@ -141,24 +179,28 @@ def _grouped(command: str) -> defaultdict[str, list[Password]]:
 @cache
 def _positional_patterns() -> list[re.Pattern[str]]:
     """Return the forms in which any literal value is a password."""
-    options = [
-        rf"{_PROGRAM_START}(?P<name>{program})(?=\s){_ARGUMENTS}(?<=\s){option}{_VALUE}"
-        for program, option in _PASSWORD_OPTIONS.items()
-    ]
-    others = [
-        rf"{_PROGRAM_START}(?P<name>sshpass){_BLANK}-p(?:{_BLANK})?{_VALUE}",
+    patterns = [
+        rf"{_PROGRAM_START}(?P<name>sshpass){_BLANK}-p{_GAP}{_VALUE}",
+        rf"{_PROGRAM_START}(?P<name>echo){_BLANK}(?:-n{_BLANK})?{_VALUE}"
+        rf"(?={_GAP}\|{_GAP}(?:{_READS_PASSWORD}))",
+        rf"""{_PROGRAM_START}(?P<name>echo){_BLANK}["']?[\w.-]{{1,64}}+:{_VALUE}"""
+        rf"""(?=["']?{_GAP}\|{_GAP}(?:sudo |/usr/sbin/)?chpasswd\b)""",
+        # the options of a mount
+        rf"""(?<!\S)-o{_BLANK}["']?(?:[^\s,]{{1,128}}+,){{0,16}}?(?P<name>pass(?:word)?)="""
+        r"""(?P<bare>[^\s,'"$`;|&()]{1,256}+)(?![$`(])""",
         r"""://(?P<name>[^\s:/@'"{]{0,128}+):(?!\d+[?#])(?P<bare>[^\s/'"$`]{1,256})@[\w\[$]""",
         # a URL between single quotes, where a dollar sign is literal
         r"""'[\w+:]{1,32}://(?P<name>[^\s:/@'"{]{0,128}+):"""
         r"""(?P<bare>[^\s/'"$]{1,256}+\$[^\s/'"]{0,256})@[\w\[]""",
-        rf"""{_PROGRAM_START}(?P<name>sqlplus|expdp|impdp){_BLANK}(?:-\w+{_BLANK})*["']?\w+/"""
-        r"""(?P<bare>[^\s/@'"$`]{1,256})@""",
+        rf"""{_PROGRAM_START}(?P<name>sqlplus|expdp|impdp|rman){_BLANK}"""
+        rf"""(?:(?:-\w+|target){_BLANK})*+(?:userid=)?["']?\w+/"""
+        r"""(?P<bare>[^\s/@'"$`;|&<>]{1,256}+)(?![/$`])""",
         # a connection string, such as "host=db password=hunter2"
         r"""(?i)(?<=["' ;])(?:host|server|dbname|user|data source)=[^\n'",]{0,300}?"""
         r"""[ ;](?P<name>password|pwd)="""
-        r"""(?P<bare>[^\s'"$`;,(){}]{1,256}+)(?=[ ;'"])(?![^'"\n]*$)""",
+        r"""(?P<bare>[^\s'"$`;,(){}]{1,256}+)(?=[ ;'"])(?=[^'"\n]{0,1024}+['"\n])""",
     ]
-    return [re.compile(pattern) for pattern in (*options, *others)]
+    return [re.compile(pattern) for pattern in patterns]
 
 
 @cache
@@ -168,24 +210,52 @@ def _named_patterns() -> list[re.Pattern[str]]:
         # a variable, but not the start of a quoted pattern, as in grep 'PASSWORD='
         rf"""(?:(?<![^\s;&(])|(?<=["'])(?!\w+=["']))(?P<name>[A-Z][A-Z0-9_]{{2,63}}+)={_VALUE}""",
         # a lowercase variable or a property, but not an argument in a script's function call
-        rf"(?<![^\s;])(?<!, )(?P<name>[a-z][\w.]{{2,63}}+)=(?!{_EXPRESSION}){_VALUE}",
+        rf"(?<![^\s;])(?<!, )(?P<name>[A-Z]?[a-z][\w.]{{1,63}}+)=(?!{_EXPRESSION}){_VALUE}",
         rf"(?<!\S)(?P<name>(?:--|-D)[a-z][\w.-]{{2,63}}+)(?:=|{_BLANK}){_VALUE}",
-        rf"[?&](?P<name>[A-Za-z_-]{{3,64}}+)={_VALUE}",
+        rf"(?<!\S)(?P<name>-[a-z]{{0,16}}pass(?:word|wd)?)(?:=|{_BLANK}){_VALUE}",
+        # a field of a query or a form
+        rf"""(?:[?&]|(?<!\S)(?:-d|-F|--(?:post-)?(?:data|form)[a-z-]{{0,10}})[ =\x1f]["']?)"""
+        rf"(?P<name>[A-Za-z_-]{{2,64}}+)={_VALUE}",
+        # a member of a JSON object, between single quotes and between double quotes
+        rf"""["'](?P<name>[\w.-]{{2,64}}+)["']{_GAP}:{_GAP}["']"""
+        r"""(?P<bare>[^\s'"`][^'"`\n\x1f]{0,255}+)["']\s*+[,}]""",
+        rf"""\\"(?P<name>[\w.-]{{2,64}}+)\\"{_GAP}:{_GAP}\\"(?P<bare>[^\s'"$`\\]{{1,256}}+)\\["]""",
+        # an HTTP header
+        rf"""(?<=["'\x1f])(?P<name>X-[A-Za-z-]{{3,64}}+):{_VALUE}""",
         rf"""(?<=["'\x1f])(?P<name>[A-Za-z-]{{3,64}}+): (?:(?:Bearer|Basic|[Tt]oken) )?{_VALUE}""",
     ]
     return [re.compile(pattern) for pattern in patterns]
 
 
+@cache
+def _program_pattern() -> re.Pattern[str]:
+    """Return the pattern of the known programs, with a group for each row of their table."""
+    groups = "|".join(f"({programs})" for programs in _PASSWORD_OPTIONS)
+    return re.compile(rf"{_PROGRAM_START}(?:{groups})(?=\s)")
+
+
+@cache
+def _option_patterns(row: int) -> list[re.Pattern[str]]:
+    """Return the patterns of a program's arguments, up to each of its passwords."""
+    options = [*_PASSWORD_OPTIONS.values()][row]
+    return [re.compile(rf"{_ARGUMENTS}(?<=\s){option}{_VALUE}") for option in options]
+
+
+def _by_program(command: str) -> Iterator[Password]:
+    arguments = {match.start(1) for match in _NAME_AS_ARGUMENT.finditer(command)}
+    for program in _program_pattern().finditer(command):
+        if program.start() in arguments:
+            continue
+        assert program.lastindex is not None
+        for pattern in _option_patterns(program.lastindex - 1):
+            if match := pattern.match(command, program.end()):
+                yield _password_of(match, program[0])
+
+
 def _by_position(command: str) -> Iterator[Password]:
-    arguments = {match.start(1) for match in _SERVICE_AS_ARGUMENT.finditer(command)}
     for pattern in _positional_patterns():
-        position = 0
-        while match := pattern.search(command, position):
-            if match.start() in arguments:
-                position = match.end("name")  # the program may follow
-            else:
-                position = match.end()
-                yield _password_of(match)
+        for match in pattern.finditer(command):
+            yield _password_of(match, match["name"])
 
 
 def _by_name(command: str) -> Iterator[Password]:
@@ -195,30 +265,50 @@ def _by_name(command: str) -> Iterator[Password]:
         while match := pattern.search(command, position):
             position = match.end("name")
             if _is_named_password(match):
-                yield _password_of(match)
+                yield _password_of(match, match["name"])
 
 
 def _is_named_password(match: re.Match[str]) -> bool:
-    name, value = match["name"].removeprefix("-D").lstrip("-"), _password_of(match).value
-    if not may_name_credential(name) or _SWITCH.match(name):
+    name, value = match["name"].removeprefix("-D").lstrip("-"), _password_of(match, "").value
+    abbreviation = _ABBREVIATION.fullmatch(" ".join(words_of(name)))
+    if not (abbreviation or may_name_credential(name)) or _SWITCH.match(name):
         return False
     if value == HIDDEN:
         return True
     separator = match.string[match.end("name")]
     before = match.string[max(0, match.start() - 300) : match.start()]
-    if separator.isspace() and _ASKS_FOR_PASSWORD.search(before):
+    if _SEARCHES.search(before) or (separator.isspace() and _ASKS_FOR_PASSWORD.search(before)):
         return False
-    if name.lower().endswith("_pass") and _COUNT.fullmatch(value):
+    if separator == ":":  # it may be a message, such as "Password: wrong"
+        return _is_key(name, value)
+    if abbreviation:
+        return _is_abbreviated_password(name, abbreviation[1], value)
+    return is_credential(name, value) if _PASSWORD_NAME.search(name) else _is_key(name, value)
+
+
+def _is_abbreviated_password(name: str, prefix: str, value: str) -> bool:
+    """Return whether a name such as `DBPASS` has a password, unlike `BYPASS=cache` or `PASS=2`."""
+    if _COUNT.fullmatch(value) or not is_credential("password", value):
         return False
+    if _HAS_LOGIN.search(prefix):
+        return True
+    if _OTHER_MEANING.search(prefix):
+        return False
+    if _PASSWORD_NAME.search(name):
+        return is_credential(name, value)
+    return _LETTERS_AND_DIGITS.fullmatch(value) is not None or _is_key(name, value)
+
+
+def _is_key(name: str, value: str) -> bool:
+    """Return whether a value is random. A name such as `--secret` often takes a secret's name."""
     # Unlike --api-key, a name such as --recipient-key does not say that its value is secret.
-    if _IDENTIFIER.fullmatch(value) and not is_credential(name, "word"):
+    may_be_label = len(value) < _KEY_CHARS_MIN or _IDENTIFIER.fullmatch(value)
+    is_clear = is_credential(name, "word") or name.lower().endswith("auth")
+    if may_be_label and not is_clear:
         return False
-    # Other names, such as --secret, often take the name of a credential instead of its value.
-    is_password = separator != ":" and _PASSWORD_NAME.search(name) is not None
-    is_random = any(map(looks_generated, value.split(".")))
-    return is_credential(name, value) and (is_password or is_random)
+    return is_credential(name, value) and any(map(looks_generated, value.split(".")))
 
 
-def _password_of(match: re.Match[str]) -> Password:
+def _password_of(match: re.Match[str], name: str) -> Password:
     group = match.lastgroup or ""
-    return Password(*match.span(group), match["name"], match[group])
+    return Password(*match.span(group), name, match[group])

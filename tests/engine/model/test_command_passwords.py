@@ -1,5 +1,8 @@
 """Only unmistakable passwords are found in commands, and a hidden one can be restored."""
 
+import time
+from pathlib import Path
+
 import pytest
 
 from engine.model.credentials.command_passwords import (
@@ -79,6 +82,8 @@ WITHOUT_PASSWORD = [
     "NUM_PASS=3 python train.py --num_pass 3",
     "manage --rotate-password appuser",
 ]
+for line in (Path(__file__).parents[2] / "data/crontab-commands.txt").read_text().splitlines()[1:]:
+    (WITH_PASSWORD if "CANARY" in line else WITHOUT_PASSWORD).append(line)
 
 
 @pytest.mark.parametrize("form", WITH_PASSWORD)
@@ -92,6 +97,27 @@ def test_a_password_is_hidden_and_restored(form):
 @pytest.mark.parametrize("command", WITHOUT_PASSWORD)
 def test_an_ordinary_command_has_no_password(command):
     assert passwords_in_command(command) == ()
+
+
+@pytest.mark.parametrize(
+    "form", ["DBPASS=# dump", "zip -P # a.zip a", """curl -d '{"password":"#"}'""", "a --db-pw #"]
+)
+def test_a_clear_name_makes_any_word_a_password(form):
+    assert hide_passwords(form.replace("#", "x")) == form.replace("#", "***")
+
+
+@pytest.mark.parametrize(
+    "part",
+    ["a", "zip ", 'curl "', "echo a ", '"pass": "', " -o a,", ";host=a password=b ", "-pass "],
+)
+def test_the_time_is_linear_in_the_length(part):
+    def seconds(length):
+        command = "pass " + part * (length // len(part))
+        started = time.process_time()
+        passwords_in_command(command)
+        return time.process_time() - started
+
+    assert seconds(40_000) < 20 * seconds(5_000) + 0.05
 
 
 def test_no_password_is_guessed_among_several():
