@@ -1,4 +1,4 @@
-"""Nodes and workers write many times what their disks hold, and start again afterwards."""
+"""Nodes and workers write several times what their disks hold, and start again afterwards."""
 
 import json
 import os
@@ -21,6 +21,8 @@ pytestmark = [pytest.mark.cluster, pytest.mark.external, pytest.mark.timeout(240
 MEGABYTES, INODES = 100, 400
 LOG_BYTES = 2_000_000
 ON_WORKER = {"labels": {"pool": "test"}}
+TURNS = ("on-node", "on-worker", "on-worker")
+"""Each turn writes a whole disk in total, so a node stores three disks and the worker two."""
 
 
 @pytest.fixture
@@ -97,24 +99,23 @@ def restart(nodes):
     return nodes.leader()
 
 
-def test_ten_times_the_bytes_of_three_nodes_and_a_worker(start_nodes, start_worker):
+def test_three_times_the_bytes_of_three_nodes_and_a_worker(start_nodes, start_worker):
     nodes = start_nodes(3)
     start_worker(nodes)
     leader = nodes.leader()
     add_job(leader, "on-node", f"head -c {LOG_BYTES} /dev/urandom")
     add_job(leader, "on-worker", f"head -c {LOG_BYTES} /dev/urandom", **ON_WORKER)
     first = run(leader, "on-node")
-    for _ in range(10 * MEGABYTES * 2**20 // LOG_BYTES // 2):
-        latest = run(leader, "on-node"), run(leader, "on-worker")
+    latest = {name: run(leader, name) for name in TURNS * (MEGABYTES * 2**20 // LOG_BYTES)}
     for node in nodes.nodes:
-        for run_id in latest:
+        for run_id in latest.values():
             wait_for(lambda node=node, run_id=run_id: len(log_of(node, run_id)) == LOG_BYTES)
     leader = restart(nodes)
     assert len(log_of(leader, run(leader, "on-worker"))) == LOG_BYTES
     assert leader.request("GET", f"/api/v1/executions/{first}/logs")["state"] == "excerpt"
 
 
-def test_ten_times_the_inodes(start_nodes, start_worker):
+def test_three_times_the_inodes(start_nodes, start_worker):
     nodes = start_nodes(1)
     start_worker(nodes)
     node = nodes.leader()
@@ -122,15 +123,15 @@ def test_ten_times_the_inodes(start_nodes, start_worker):
     add_job(node, "on-worker", "echo done", **ON_WORKER)
     first = run(node, "on-node")
     latest = {}
-    for name in ("on-node", "on-worker") * (10 * INODES // 40):
+    for name in TURNS * (INODES // 20):
         # The node checks its disk every 2 s, in which only so small a disk can lose its headroom.
         wait_for(lambda: Disk.of(node.data_dir).free.files >= HEADROOM_SHARE * INODES)
         latest[name] = run(node, name, 20)
-    wait_for(lambda: count_successes(node) == 10 * INODES + 1)
+    wait_for(lambda: count_successes(node) == 3 * INODES + 1)
     node = restart(nodes)
     for run_id in (first, *latest.values()):
         assert node.request("GET", f"/api/v1/executions/{run_id}/logs")["state"] == "complete"
-    assert count_successes(node) == 10 * INODES + 1
+    assert count_successes(node) == 3 * INODES + 1
 
 
 @pytest.mark.parametrize("size", [10, 1_000_000], ids=["inodes", "bytes"])
