@@ -58,8 +58,10 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     idle(page)
     page.get_by_role("tab", name="Details").click()
     page.get_by_role("link", name="Open original run").click()
-    # Streamlit's links keep the open tab if the page stays the same.
-    page.wait_for_url(f"**/execution?run_tab=Details&id={failed}")
+    page.wait_for_url(f"**/execution?id={failed}")
+    idle(page)
+    expect(page.get_by_role("tab", name="Details")).to_have_attribute("aria-selected", "false")
+    page.get_by_role("tab", name="Details").click()
     expect(page.get_by_text("Later runs")).to_be_visible()
 
 

@@ -1,4 +1,4 @@
-"""Installs the scripts that correct Back and the theme, dim outdated charts and preload bundles."""
+"""Installs scripts that correct links, Back and the theme, dim old charts and preload bundles."""
 
 from __future__ import annotations
 

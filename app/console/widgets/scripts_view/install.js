@@ -3,6 +3,7 @@ export default function ({ data }) {
   if (window.chronosScripts) return
   window.chronosScripts = true
   skipIntermediateHistory()
+  followSamePageLinks()
   markWaiting()
   keepTheme()
   for (const href of data.preload) {
