@@ -26,10 +26,11 @@ from engine.proof.record import (
     leaf_of,
     record_range,
     split_hashes,
+    without_contents,
 )
 
 FORMAT: Final = "chronos audit proof 1"
-ANONYMOUS_NAMED_MAX: Final = 20
+NAMED_MAX: Final = 20
 
 
 class Preface(Value, frozen=True, kw_only=True):
@@ -48,11 +49,13 @@ class Block(Value, frozen=True, kw_only=True):
     """A later line of an audit export: records from number `first`, with hashes in base64.
 
     A record that the exporting user may not see is None, and is represented only by its hash.
+    `withheld` has the IDs of the records whose contents have a password, and are only a hash.
     """
 
     first: int
     hashes: str
     records: tuple[AuditRecord | None, ...]
+    withheld: frozenset[str] = frozenset()
 
 
 class VerifiedPrefix(Value, frozen=True, kw_only=True):
@@ -110,6 +113,7 @@ class Checker:
         self._amendments = Amendments()
         self._hidden = self._anonymous = 0
         self._first_anonymous: list[str] = []
+        self._withheld: list[str] = []
         self._named_people: set[str] = set()
 
     def add_line(self, line: bytes) -> None:
@@ -162,13 +166,16 @@ class Checker:
             yield f"the exporter may see only the hashes of {count_records(self._hidden)} (hidden)"
             for text in self._amendments.unexplained_changes():
                 yield f"{text}, unless a hidden record accounts for it"
+        if count := len(self._withheld):
+            yield (
+                f"the export has only a hash of the contents of {count_records(count)}"
+                f" with a password: {_listed(self._withheld, count)}"
+            )
         if self._anonymous:
-            remaining = self._anonymous - len(self._first_anonymous)
             yield (
                 "the proof does not cover the actor and address of "
                 f"{count_records(self._anonymous)} from an earlier release: "
-                f"{', '.join(self._first_anonymous)}"
-                + (f" and {remaining:,} more" if remaining else "")
+                f"{_listed(self._first_anonymous, self._anonymous)}"
             )
         if records := dict.fromkeys(blank.record for blank in self._amendments.unproven):
             yield (
@@ -245,11 +252,16 @@ class Checker:
             self._last = f"record {record.id}"
             if not record.who_salt:
                 self._anonymous += 1
-                if self._anonymous <= ANONYMOUS_NAMED_MAX:
+                if self._anonymous <= NAMED_MAX:
                     self._first_anonymous.append(record.id)
             elif not record.who_salt.startswith(ERASED):
                 self._named_people.add(record.person)
-            self._amendments.add_record(record)
+            if record.id in block.withheld and record == without_contents(record):
+                self._withheld.append(record.id)
+                # It was not erased, so no erasure needs to account for it.
+                self._amendments.add_record(msgspec.structs.replace(record, what_salt=""))
+            else:
+                self._amendments.add_record(record)
         self._add_leaves(written)
 
     def _add_leaves(self, leaves: Sequence[bytes]) -> None:
@@ -337,6 +349,12 @@ def check(lines: Iterable[bytes], checker: Checker) -> Checker:
             checker.add_line(line)
     checker.end()
     return checker
+
+
+def _listed(records: Sequence[str], count: int) -> str:
+    """Format the first IDs of `count` records for a message."""
+    more = f" and {count - NAMED_MAX:,} more" if count > NAMED_MAX else ""
+    return ", ".join(records[:NAMED_MAX]) + more
 
 
 def _name(record: AuditRecord | None) -> str:

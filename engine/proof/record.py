@@ -76,6 +76,14 @@ def leaf_of(record: AuditRecord) -> bytes:
     return leaf_hash(length_prefixed(*parts))
 
 
+def without_contents(record: AuditRecord) -> AuditRecord:
+    """Return a record with only the hash of its contents, so that its leaf stays the same."""
+    contents_hash = _salted_hash(record.what_salt, record.target, record.detail, record.changes)
+    return msgspec.structs.replace(
+        record, what_salt=ERASED + contents_hash, target="", detail="{}", changes="[]"
+    )
+
+
 def count_records(count: int) -> str:
     """Format a number of records for a message.
 

@@ -11,11 +11,12 @@ import duckdb
 import msgspec
 
 from engine.history.audit.leaves import HASHED, RECORD
+from engine.history.audit.passwords import hidden_changes
 from engine.history.audit.tree import BLOCKS_AT_ONCE, AuditPosition, AuditTree, AuditTreeSnapshot
 from engine.history.readable import Readable
 from engine.proof.check import FORMAT
 from engine.proof.head import AuditHead
-from engine.proof.record import BLOCK, RESOLUTION, RESTARTED, SIGNING
+from engine.proof.record import BLOCK, RESOLUTION, RESTARTED, SIGNING, AuditRecord, without_contents
 
 RECENT_DAYS: Final = 30
 """Days for which an export includes every signed head. For older days it has only the last."""
@@ -30,6 +31,7 @@ QUALIFY recorded_at > (SELECT max(recorded_at) FROM audit) - to_days({RECENT_DAY
 ORDER BY raft_index
 """  # noqa: S608  # trusted SQL
 _STRAYS: Final = "SELECT count(*) FROM audit WHERE (raft_index > 0 AND raft_pos >= 0) IS NOT true"
+_RECORDS: Final = msgspec.json.Decoder(AuditRecord)
 
 
 def proof_lines(
@@ -117,6 +119,11 @@ def _rows(db: duckdb.DuckDBPyConnection, before: AuditPosition, end: AuditPositi
 
 
 def _line(first: int, hashes: bytes, rows: list[Any], is_shown: Callable[[str], bool]) -> bytes:
-    records = ",".join(row[3] if is_shown(row[2] or "") else "null" for row in rows)
-    written = b64encode(hashes).decode()
-    return f'{{"first":{first},"hashes":"{written}","records":[{records}]}}\n'.encode()
+    records = [_RECORDS.decode(row[3]) if is_shown(row[2] or "") else None for row in rows]
+    withheld = []
+    for number, record in enumerate(records):
+        if record and hidden_changes(record.changes) != record.changes:
+            records[number] = without_contents(record)
+            withheld.append(record.id)
+    block = {"first": first, "hashes": b64encode(hashes).decode(), "records": records}
+    return msgspec.json.encode(block | {"withheld": withheld} if withheld else block) + b"\n"

@@ -12,6 +12,12 @@ import orjson
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.history.audit.leaves import HAS_CONTENTS, ID
+from engine.history.audit.passwords import (
+    STORED_CHANGES,
+    hidden_changes,
+    readable_changes,
+    records_with_passwords,
+)
 from engine.history.audit.tree import AFTER_POSITION, AuditPosition, page_end_index
 from engine.history.readable import Readable
 from engine.model.jobs.job import Document
@@ -48,7 +54,7 @@ class AuditFilter:
     until_us: Instant | None = None
     words: tuple[str, ...] = ()
 
-    def condition(self) -> tuple[str, dict[str, Any]]:
+    def condition(self, db: duckdb.DuckDBPyConnection) -> tuple[str, dict[str, Any]]:
         """Return the filter as a SQL condition and its parameter values."""
         parts: list[str] = []
         values: dict[str, Any] = {}
@@ -75,14 +81,24 @@ class AuditFilter:
             if time_us is not None:
                 parts.append(f"recorded_at {sign} make_timestamp(${name}::BIGINT)")
                 values[name] = time_us
+        changes = self._searched_changes(db)
         for number, word in enumerate(self.words):
             has_word = (
-                "contains(lower(concat_ws(' ', actor, {}, target, namespace, ip_address, "
-                f"detail::VARCHAR, changes::VARCHAR)), $word{number})"
+                f"contains(lower(concat_ws(' ', actor, {action}, target, namespace, ip_address, "
+                f"detail::VARCHAR, {changes})), $word{number})"
+                for action in ("action", "NULL")  # a copy has another action than its original
             )
-            parts.append(_or_its_copy(has_word.format("action"), has_word.format("NULL")))
+            parts.append(_or_its_copy(*has_word))
             values[f"word{number}"] = word.lower()
         return " AND ".join(parts) or "true", values
+
+    def _searched_changes(self, db: duckdb.DuckDBPyConnection) -> str:
+        """Return SQL for changes without passwords, since a search could confirm a guess."""
+        if not self.words:
+            return STORED_CHANGES
+        words = {f"word{number}": word.lower() for number, word in enumerate(self.words)}
+        has_any = " OR ".join(f"contains(lower({STORED_CHANGES}), ${name})" for name in words)
+        return readable_changes(records_with_passwords(db, has_any, words))
 
 
 def _or_its_copy(condition: str, of_copy: str = "") -> str:
@@ -96,12 +112,12 @@ def latest_audit_records(
     history: Readable, criteria: AuditFilter, before: AuditPosition | None, most: int
 ) -> tuple[int, list[Document]]:
     """Return the number of matching audit records, and the latest ones before a position."""
-    condition, values = criteria.condition()
     earlier = "true"
     if before is not None:
         index, position = int(before.entry), int(before.position)
         earlier = f"NOT {AFTER_POSITION.format(index, position - 1)}"
     with history.cursor() as db:
+        condition, values = criteria.condition(db)
         # trusted SQL
         counted = db.execute(f"SELECT count(*) FROM audit WHERE {condition}", values).fetchone()  # noqa: S608
         rows = db.execute(
@@ -115,7 +131,8 @@ def latest_audit_records(
 
 def audit_record_pages(history: Readable, criteria: AuditFilter) -> Iterator[list[Document]]:
     """Yield all matching audit records in pages, oldest first, to limit memory use."""
-    condition, values = criteria.condition()
+    with history.cursor() as db:
+        condition, values = criteria.condition(db)
     position = AuditPosition()
     while True:
         remaining = f"{condition} AND {position.after_condition}"
@@ -188,6 +205,6 @@ def _document(row: Any, name: str) -> Document:
         "success": is_done,
         "error": error,
         "times": times,
-        "changes": orjson.loads(changes),
+        "changes": orjson.loads(hidden_changes(changes)),
         "details": details,
     }

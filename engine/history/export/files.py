@@ -13,6 +13,7 @@ from typing import Final
 import duckdb
 
 from engine.core.files import atomic_path
+from engine.history.audit.passwords import readable_audit
 from engine.history.export.manifest import (
     ExportedFile,
     current_files,
@@ -95,7 +96,7 @@ class ExportedTable:
     def append(self, db: duckdb.DuckDBPyConnection, day: str, after: int, upto: int) -> None:
         """Export a day's rows of the log entries after `after`."""
         path = segment_path(self._root, self.table.name, day, after + 1, upto)
-        rows = write_parquet(db, self._select(day, after + 1, upto), path, NEW_SEGMENT_OPTIONS)
+        rows = write_parquet(db, self._select(db, day, after + 1, upto), path, NEW_SEGMENT_OPTIONS)
         self._set_day(day, [*self.days.get(day, ()), ExportedFile.of(self._root, path, rows)])
 
     def merge(self, db: duckdb.DuckDBPyConnection, day: str, count: int, upto: int) -> None:
@@ -113,7 +114,7 @@ class ExportedTable:
 
     def rebuild(self, db: duckdb.DuckDBPyConnection, day: str, upto: int) -> None:
         """Replace a day's files with one from the database, or with none if it has no rows."""
-        query = f"SELECT min(raft_index), max(raft_index) FROM ({self._select(day, 0, upto)})"  # noqa: S608  # trusted SQL
+        query = f"SELECT min(raft_index), max(raft_index) FROM ({self._select(db, day, 0, upto)})"  # noqa: S608  # trusted SQL
         ((first, last),) = db.execute(query).fetchall()
         if first is None:
             self._set_day(day, [])
@@ -125,7 +126,7 @@ class ExportedTable:
         )
         path = segment_path(self._root, self.table.name, day, first, last)
         order = "" if has_large_values(db, self.table) else " ORDER BY raft_index, raft_pos"
-        rows = write_parquet(db, self._select(day, first, last) + order, path)
+        rows = write_parquet(db, self._select(db, day, first, last) + order, path)
         self._set_day(day, [ExportedFile.of(self._root, path, rows)])
 
     def rebuild_incomplete(
@@ -165,13 +166,13 @@ class ExportedTable:
             kept = [file for file in files if file.segment.first <= upto]
             self._set_day(day, kept)
 
-    def _select(self, day: str, first: int, last: int) -> str:
-        # Rows are stored in log order, and DuckDB preserves it without a sort. Trusted SQL.
-        return (
-            f"SELECT {self._columns} FROM {self.table.name} "  # noqa: S608
-            f"WHERE raft_index BETWEEN {int(first)} AND {int(last)} "
-            f"AND recorded_at::DATE = DATE '{day}'"
+    def _select(self, db: duckdb.DuckDBPyConnection, day: str, first: int, last: int) -> str:
+        rows = (
+            f"raft_index BETWEEN {int(first)} AND {int(last)} AND recorded_at::DATE = DATE '{day}'"
         )
+        source = readable_audit(db, rows) if self.table is AUDIT else self.table.name
+        # Rows are stored in log order, and DuckDB preserves it without a sort. Trusted SQL.
+        return f"SELECT {self._columns} FROM {source} WHERE {rows}"  # noqa: S608
 
     def _set_day(self, day: str, files: Sequence[ExportedFile]) -> None:
         """List a day's files, and delete its others at once, so that no reader sees duplicates."""

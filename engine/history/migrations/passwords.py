@@ -1,12 +1,13 @@
-"""Hides the passwords in the commands of job versions that releases up to 0.2.0 recorded."""
+"""Hides the passwords in the commands that releases up to 0.2.0 recorded in the history."""
 
 from __future__ import annotations
 
 import duckdb
 import orjson
 
+from engine.history.audit.passwords import records_with_passwords
 from engine.history.export.files import mark_for_rewrite
-from engine.history.storage.schema import JOB_VERSIONS
+from engine.history.storage.schema import AUDIT, JOB_VERSIONS
 from engine.model.jobs.hidden_commands import without_passwords
 
 _VERSIONS_WITH_COMMANDS = """
@@ -23,7 +24,9 @@ def hidden_config(config: str) -> str:
 
 
 def hide_stored_passwords(db: duckdb.DuckDBPyConnection) -> None:
-    """Rewrite the versions that have a password. The jobs themselves keep theirs."""
+    """Rewrite the versions and exports with a password. Jobs and audit records keep theirs."""
+    if records_with_passwords(db):
+        mark_for_rewrite(db, AUDIT.name)
     changed = []
     db.execute(_VERSIONS_WITH_COMMANDS)
     while rows := db.fetchmany(1_000):
