@@ -52,6 +52,13 @@ class Subject:
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
+    def use_program(self, program, request):
+        """Put a program in `root`, as a link to a copy that every user can run."""
+        copy = request.getfixturevalue("shared_folder") / Path(program).name
+        if not copy.exists():
+            shutil.copy(program, copy)
+        (self.root / copy.name).symlink_to(copy)
+
     def add(self, items):
         self.insert({next(NUMBERS): os.urandom(ITEM_BYTES // 2).hex() for _ in range(items)})
 
@@ -108,7 +115,7 @@ class Rclone(Directory):
     leftover_pattern = "*.part*"
 
     def prepare(self, request):
-        shutil.copy(rclone.program(), self.root)
+        self.use_program(rclone.program(), request)
         (config := self.root / f"{AWKWARD}.conf").write_text("[store]\ntype = local\n")
         values = {"source": self.source, "destination": f"store:{self.destination}"}
         return values | {"config_file": config, "delete": True}
@@ -120,8 +127,13 @@ class Restic(Directory):
 
     def prepare(self, request):
         self.environment = {"RESTIC_PASSWORD": PASSWORD, "RESTIC_REPOSITORY": str(self.destination)}
-        self.shell_out("restic", "init")
-        self._make_key_cheap()
+        empty = request.getfixturevalue("shared_folder") / f"{type(self).__name__}-repository"
+        if empty.exists():  # much faster than `restic init`
+            shutil.copytree(empty, self.destination, dirs_exist_ok=True)
+        else:
+            self.shell_out("restic", "init")
+            self._make_key_cheap()
+            shutil.copytree(self.destination, empty)
         values = {"source": self.source, "repository": self.destination, "password": SECRET}
         return values | {"keep_daily": 1, "keep_weekly": 0, "keep_monthly": 0}
 
@@ -146,7 +158,7 @@ class Restic(Directory):
 
 class NewRestic(Restic):
     def prepare(self, request):
-        shutil.copy(conda.program("restic", "restic=0.18.1"), self.root)
+        self.use_program(conda.program("restic", "restic=0.18.1"), request)
         return super().prepare(request)
 
 

@@ -55,12 +55,11 @@ every_template = only(*DIRECTORIES, Sqlite, Postgres, Mariadb)
 class Run:
     """A finished run, with what it and its steps reported."""
 
-    def __init__(self, node, run_id):
-        run = ended(node, run_id)
+    def __init__(self, node, run):
         self.status, self.text, self.outputs, self.warnings = run["status"], "", {}, ""
         parts = [run]
         if "restic" in run["job_name"]:
-            steps = node.request("GET", f"/api/v1/workflows/{run['job_id']}/runs/{run_id}")
+            steps = node.request("GET", f"/api/v1/workflows/{run['job_id']}/runs/{run['id']}")
             steps = [steps["node_states"][name] for name in ("backup", "check", "prune")]
             parts = [ended(node, step["execution_id"]) for step in steps if step.get("attempts")]
         for part in parts:
@@ -88,13 +87,16 @@ class BackupJob:
         self.node.request("POST", f"{self.path}/template/upgrade", json=body)
         return self
 
-    def start(self, **inputs):
-        return self.node.request(
-            "POST", f"{self.path}/trigger", json={"inputs": inputs} if inputs else {}
-        )["id"]
+    def start(self):
+        return self.node.request("POST", f"{self.path}/trigger")["id"]
+
+    def run_to_end(self, **inputs):
+        """Run the job, and let the node wait for it. Polling would cost more than most backups."""
+        body = {"inputs": inputs} if inputs else {}
+        return Run(self.node, self.node.request("POST", f"{self.path}/trigger?wait=3m", json=body))
 
     def run(self, status="success", **inputs):
-        run = Run(self.node, self.start(**inputs))
+        run = self.run_to_end(**inputs)
         assert run.status == status, run.text
         return run
 
@@ -163,6 +165,14 @@ def mariadb_server(certificate):
     )
     with mariadb(certificate, setup) as server:
         yield server
+
+
+@pytest.fixture(scope="module")
+def shared_folder():
+    """A folder that every user can read, for what the subjects prepare only once."""
+    with quick_folder() as folder:
+        folder.chmod(0o755)
+        yield folder
 
 
 @pytest.fixture
@@ -235,13 +245,14 @@ def test_another_user(job, subject):
 def kill_while_copying(job):
     """Start a run, and kill its processes as a power cut would, once it has something to leave."""
     with ThreadPoolExecutor() as pool:
-        run = pool.submit(ended, job.node, job.start())
+        run = pool.submit(job.run_to_end)
         while not run.done() and not job.subject.leftovers():
             pass
         for process in psutil.Process().children(recursive=True):
             with suppress(psutil.Error):
                 if process.environ().get("HOME") == str(job.subject.root):
                     process.kill()
+    run.result()
 
 
 @every_template
@@ -260,7 +271,9 @@ def test_two_jobs_at_once(node, job, subject):
     subject.add(50)
     mirror = subject.values.get("destination")
     other = BackupJob(node, subject, **({"destination": f"{mirror} 2"} if mirror else {}))
-    for run in [Run(node, run_id) for run_id in (job.start(), other.start())]:
+    with ThreadPoolExecutor() as pool:
+        runs = list(pool.map(BackupJob.run_to_end, (job, other)))
+    for run in runs:
         assert (run.status, run.is_verified) == ("success", True), run.text
         assert job.restore(run) == subject.items()
 
@@ -541,7 +554,7 @@ def test_a_mirror_keeps_a_directory_that_was_moved_and_linked(job, subject):
     (uploads / "a.item").write_text("text")
     job.backs_up()
     move_and_link(uploads, subject.root / "disk")
-    assert "up[loads]" in Run(job.node, job.start()).warnings
+    assert "up[loads]" in job.run_to_end().warnings
     assert (subject.destination / "up[loads]/a.item").resolve().is_relative_to(subject.destination)
     assert (subject.destination / "up[loads]/a.item").exists()
 
