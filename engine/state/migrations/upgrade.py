@@ -6,6 +6,7 @@ from engine.state.levels import Rules
 from engine.state.migrations.compatibility import remove_compatibility
 from engine.state.migrations.conversion import convert_records
 from engine.state.migrations.fleet_pushes import convert_pushes
+from engine.state.migrations.former_queries import save_former_queries
 from engine.state.migrations.incidents import convert_incidents
 from engine.state.migrations.slurm_scripts import repair_slurm_scripts
 from engine.state.migrations.stored_jobs import convert_stored_jobs, mark_stored_jobs
@@ -25,6 +26,7 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
         remove_compatibility(state)
         repair_slurm_scripts(state)
         _convert_queries(state)
+        save_former_queries(state)
         convert_incidents(state)
         convert_pushes(state)
 
