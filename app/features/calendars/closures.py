@@ -18,7 +18,6 @@ from functools import lru_cache
 from textwrap import dedent
 from threading import Lock
 from typing import Final, NamedTuple
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import holidays
 import icalendar
@@ -33,6 +32,7 @@ from engine.core.clock import DAY_US, from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import Calendar, ClosedDay, ClosedSpan
 from engine.model.validation.reader import one_of
+from engine.timing.zones import find_zone
 
 STEPS_MAX: Final = 2_000_000
 """Limit on the work of expanding one calendar's events. A step is one period of a rule."""
@@ -297,8 +297,8 @@ def _check_zone(calendar: icalendar.Calendar) -> None:
     """Refuse an unknown X-WR-TIMEZONE, which the library ignores: times would be read as UTC."""
     if zone := calendar.get("X-WR-TIMEZONE"):
         try:
-            ZoneInfo(str(zone))
-        except ZoneInfoNotFoundError, ValueError, OSError:
+            find_zone(str(zone))
+        except InvalidDocument:
             reason = f"X-WR-TIMEZONE: {str(zone)[:60]!r} is not a known time zone"
             raise _ics_error(reason, "write a name such as Europe/Berlin") from None
 

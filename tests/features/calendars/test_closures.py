@@ -192,9 +192,10 @@ def test_text_that_is_not_icalendar_is_rejected(text: str) -> None:
     assert "is not iCalendar" in ics_error(text)
 
 
-def test_unknown_file_time_zone_is_rejected() -> None:
+@pytest.mark.parametrize("zone", ["No/Where", "localtime"])
+def test_unknown_file_time_zone_is_rejected(zone: str) -> None:
     event = "UID:1\nSUMMARY:F\nDTSTART:20260705T100000\nDTEND:20260705T110000"
-    assert "No/Where" in ics_error(events(event, head="X-WR-TIMEZONE:No/Where\n"))
+    assert zone in ics_error(events(event, head=f"X-WR-TIMEZONE:{zone}\n"))
 
 
 def test_country_and_event_errors_are_reported_together() -> None:
