@@ -399,26 +399,9 @@ def check_restore_finished(data_dir: Path) -> None:
 
 
 def unpack(archive: Path, folder: Path) -> None:
-    """Write the files of a `.tar.gz` archive below a folder, as regular files.
-
-    Unlike `TarFile.extractall`, this writes a copy of the file for a link.
-
-    Raises:
-        ValueError: a name in the archive points outside the folder.
-    """
+    """Extract a `.tar.gz` archive, refusing special files and paths that leave the folder."""
     with tarfile.open(archive, "r:gz") as tar:
-        for member in tar:
-            name = Path(member.name)
-            if name.is_absolute() or ".." in name.parts:
-                raise ValueError(f"the archive entry {member.name!r} points outside the archive")
-            if (source := tar.extractfile(member)) is None:
-                continue
-            path = folder / name
-            path.parent.mkdir(parents=True, exist_ok=True)
-            with source, path.open("wb") as file:
-                shutil.copyfileobj(source, file)
-            path.chmod(member.mode & 0o755 | 0o600)
-            os.utime(path, (member.mtime, member.mtime))
+        tar.extractall(folder, filter="data")
 
 
 def _extract(archive: Path, folder: Path) -> dict[str, Any]:
