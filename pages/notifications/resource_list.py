@@ -54,8 +54,8 @@ class EditForm(ResourceForm):
             return client.request("PUT", path, document=document, key=key, if_match=version)
 
         intent = f"edit_{self.draft.identity}_{version}_{hash(str(document))}"
-        answer, warnings = save_form(self.console, self.draft, intent, write)
-        saved: dict[str, Any] = answer
+        saved: dict[str, Any]
+        saved, warnings = save_form(self.console, self.draft, intent, write)
         self.draft.put("version", saved["version"])
         self.console.flash_with_warnings(f"Saved {plain(ref)}", warnings)
         return saved

@@ -179,8 +179,8 @@ class ResourceForm:
             return client.request("POST", f"/api/v1/{plural}", document=document, key=key)
 
         intent = f"new_{self.draft.identity}_{hash(str(document))}"
-        answer, warnings = save_form(self.console, self.draft, intent, write)
-        saved: Json = answer
+        saved: Json
+        saved, warnings = save_form(self.console, self.draft, intent, write)
         self.console.flash_with_warnings(f"Saved {plain(ref_of(saved))}", warnings)
         return saved
 
