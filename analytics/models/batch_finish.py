@@ -273,7 +273,7 @@ def batch_finish(
                     with_history,
                     ends,
                     (spans[job.job_id] for job in with_history),
-                    strict=False,
+                    strict=True,
                 ),
                 key=lambda job_end: (job_end.begins, job_end.job_id),
             )

@@ -102,7 +102,7 @@ def _effects(
             settled -= 1
         effects += [
             Effect(days[begin], size),
-            *map(Effect, days[settled:end], values[settled:end], strict=False),
+            *map(Effect, days[settled:end], values[settled:end], strict=True),
         ]
     if shift is None or not evidence.may_change:
         return effects

@@ -113,7 +113,7 @@ def _aligned(lines: Sequence[Sequence[str]]) -> list[str]:
         max((width for width in map(text_width, column) if width <= PADDED_WIDTH_MAX), default=0)
         for column in zip(*lines, strict=True)
     ]
-    return ["  ".join(map(padded, line, widths, strict=False)).rstrip() for line in lines]
+    return ["  ".join(map(padded, line, widths, strict=True)).rstrip() for line in lines]
 
 
 def _cell(item: Mapping[str, Any], column: str) -> str:

@@ -63,7 +63,7 @@ def fitted(
     for row in range(len(lines)):
         parts = [_cell_lines(*pair, row) for pair in zip(shown, widths, strict=True)]
         for texts in zip_longest(*parts, fillvalue=""):
-            yield (" " * GAP).join(map(padded, texts, widths, strict=False)).rstrip()
+            yield (" " * GAP).join(map(padded, texts, widths, strict=True)).rstrip()
     note = _note([columns[index] for index in sorted(hidden) if _has_values(columns[index])])
     yield from textwrap.wrap(note, width, break_on_hyphens=False)
 

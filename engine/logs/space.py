@@ -53,7 +53,7 @@ class Disk(NamedTuple):
 
     def share(self, share: float, most: Space) -> Space:
         """Return a share of the disk, up to a limit."""
-        return Space(*map(min, most, (int(total * share) for total in self.total), strict=False))
+        return Space(*map(min, most, (int(total * share) for total in self.total), strict=True))
 
     def has_space(self, reserve_left: float = 1.0) -> bool:
         """Return whether the reserve, or a share of it, is free."""

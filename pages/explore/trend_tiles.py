@@ -110,7 +110,7 @@ def trend_line(trend: types.Trend, height: int, *, has_axis: bool) -> SmallChart
     ticks = dict.fromkeys((times[0], times[len(times) // 2], times[-1]))
     value = amount(trend["value"], trend["unit"])
     return SmallChart(
-        points=[*map(Point, map(_position, times), trend["values"], strict=False)],
+        points=[*map(Point, map(_position, times), trend["values"], strict=True)],
         description=f"{trend['title']} of {trend['job']}: {value} {change_note(trend)}".strip(),
         height=height,
         tone=_tone(trend),

@@ -129,7 +129,7 @@ def runs_of(expressions: Expressions) -> dict[str, Runs]:
         together = [
             reduce(
                 or_,
-                (other[0] for other in parts if all(map(and_, part[1:], other[1:], strict=False))),
+                (other[0] for other in parts if all(map(and_, part[1:], other[1:], strict=True))),
                 0,
             )
             for part in parts

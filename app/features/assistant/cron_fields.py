@@ -38,7 +38,7 @@ def split_schedule(text: str, dialect: Dialect, job_id: str = "") -> Expressions
             values = parse_fields(canonical(dialect, bare, job_id))
         except ValueError:  # such as @every or rate(5 minutes)
             return {}
-        fields = map(written.get, (unit.name for unit in FIELDS), Expression(), strict=False)
+        fields = map(written.get, (unit.name for unit in FIELDS), Expression(), strict=True)
         expressions[Expression._make(fields)] = values
     return expressions
 

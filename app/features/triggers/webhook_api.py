@@ -87,4 +87,4 @@ async def take_hook(
             event_of(fields, identity=new_request_id(), now=rfc3339(now)) for fields in readings
         ]
     fates = await writer.take(events, actor="", only=key, can_redirect=True)
-    return answer({"events": [*map(event_results, events, fates, strict=False)]}, 202)
+    return answer({"events": [*map(event_results, events, fates, strict=True)]}, 202)

@@ -59,7 +59,7 @@ class _StructInterner:
     def share(self, structs: Sequence[Value]) -> None:
         """Intern the fields that any of the structs sets. Most are not set, and cost no loop."""
         shapes = {
-            bytes(map(is_not, astuple(struct), self._defaults, strict=False)) for struct in structs
+            bytes(map(is_not, astuple(struct), self._defaults, strict=True)) for struct in structs
         }
         for field in {field for shape in shapes for field in compress(self._fields, shape)}:
             if field is not None:

@@ -315,7 +315,7 @@ def read_edge(written: Any) -> Any:
         }
         if len(edge) != 1 or "->" not in str(next(iter(edge))):
             return edge
-        written = ": ".join(map(str, *edge.items(), strict=False))
+        written = ": ".join(map(str, *edge.items(), strict=True))
     if not isinstance(written, str):
         return written
     if not (match := _EDGE.fullmatch(written)):

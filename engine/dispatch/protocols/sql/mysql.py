@@ -141,7 +141,7 @@ class MysqlClient(SqlSession):
             row = decode() if table.has_capacity or collector else ()
             table.add([None if cell is None else _text(cell) for cell in row])
             if collector:
-                collector.add(names, [*map(_value, row, types, strict=False)])
+                collector.add(names, [*map(_value, row, types, strict=True)])
         return table.reply()._replace(output=typed.step_output() if typed else "")
 
     async def _configure_session(self, options: Options, request: Request) -> None:
