@@ -236,7 +236,7 @@ class Resources:
             for item, existing in zip(written, stored, strict=True)
         ]
         if not dry_run and {*results} - {"unchanged"}:
-            drafts = tuple(compress(map(self._draft, written, stored, strict=False), included))
+            drafts = tuple(compress(map(self._draft, written, stored, strict=True), included))
             outdated = await self._find_outdated(written)
             command = ApplyResources(save=drafts, outdated=outdated)
             await self._proposer.propose(command, actor, request_id)
