@@ -4,15 +4,18 @@ from pathlib import Path
 
 from app.features.templates.marketplace import LIBRARIES
 from app.node.health import upgrade_alarms
-from tests.engine.state.machine import dispatch
-from tests.engine.state.test_stored_jobs import upgraded_machine
+from engine.state.messages.cluster import Barrier
+from tests.engine.state.machine import Machine, dispatch
 
 RELEASED = (Path(__file__).parents[2] / "data" / "slurm-script-0.2.0.sh").read_text()
 REPAIRED = (LIBRARIES / "slurm-1.sh").read_text()
 
 
 def upgrade(fields):
-    machine = upgraded_machine(7, fields, through=(8,))
+    machine = Machine(7)
+    machine.add(**fields)
+    machine.level = 8
+    machine.do(Barrier())
     return machine.state.jobs["job_a"], [*upgrade_alarms(machine.view)]
 
 
