@@ -29,8 +29,11 @@ _VALUE: Final = (
     r"""(?P<bare>[^\s'"$`;|&()<>\\{}\[\]]{1,512}+)(?![$`(\\{\[]))"""
 )
 """A literal word. One that continues with a variable or a substitution is not."""
-_ARGUMENTS: Final = r"""(?:"[^"]*+"|'[^']*+'|\\\n|[^\n;|&"'`]){0,300}?"""
-"""Some arguments of the same program."""
+_ARGUMENTS: Final = (
+    r"""(?:"[^"]*+"|'[^']*+'|\$\((?:[^()]|\([^()]*+\)){0,300}+\)|\\\n"""
+    r"""|(?!\$\()[^\n;|&"'`]){0,300}?"""
+)
+"""Some arguments of the same program, and not of one in a substitution."""
 _PROGRAM_START: Final = r"""(?:(?<![^\s;|&("'`])|(?<=bin/))"""
 _NAME_AS_ARGUMENT: Final = re.compile(
     r"""(?<![^\s;|&("'`])(?!(?<=sudo )-[EHin]\s)(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir)"""
@@ -76,7 +79,7 @@ _ABBREVIATION: Final = re.compile(r"(.*?) ?(?:pass|pwd|pw)")
 """Matches a name that may abbreviate "password". What precedes the abbreviation decides."""
 _HAS_LOGIN: Final = re.compile(
     r"(?:db|database|sql|pg|postgres|maria|mongo|redis|oracle|ldap|bind|ftp|ssh|smb|smtp|imap|mail"
-    r"|http|proxy|vpn|admin|root|user|login|auth|store|key|zip|gpg|backup)$"
+    r"|http|proxy|vpn|admin|root|user|login|auth|store|key|zip|gpg)$"
 )
 _OTHER_MEANING: Final = re.compile(
     r"\b(?:by|com|over|under|sur|tres|low|high|band|one|two|multi|single|first|second|third|last"
@@ -181,7 +184,7 @@ def _positional_patterns() -> list[re.Pattern[str]]:
     """Return the forms in which any literal value is a password."""
     patterns = [
         rf"{_PROGRAM_START}(?P<name>sshpass){_BLANK}-p{_GAP}{_VALUE}",
-        rf"{_PROGRAM_START}(?P<name>echo){_BLANK}(?:-n{_BLANK})?{_VALUE}"
+        rf"{_PROGRAM_START}(?P<name>echo){_BLANK}(?:-n{_BLANK})?(?!y(?:es)?\s){_VALUE}"
         rf"(?={_GAP}\|{_GAP}(?:{_READS_PASSWORD}))",
         rf"""{_PROGRAM_START}(?P<name>echo){_BLANK}["']?[\w.-]{{1,64}}+:{_VALUE}"""
         rf"""(?=["']?{_GAP}\|{_GAP}(?:sudo |/usr/sbin/)?chpasswd\b)""",
@@ -212,7 +215,7 @@ def _named_patterns() -> list[re.Pattern[str]]:
         # a lowercase variable or a property, but not an argument in a script's function call
         rf"(?<![^\s;])(?<!, )(?P<name>[A-Z]?[a-z][\w.]{{1,63}}+)=(?!{_EXPRESSION}){_VALUE}",
         rf"(?<!\S)(?P<name>(?:--|-D)[a-z][\w.-]{{2,63}}+)(?:=|{_BLANK}){_VALUE}",
-        rf"(?<!\S)(?P<name>-[a-z]{{0,16}}pass(?:word|wd)?)(?:=|{_BLANK}){_VALUE}",
+        rf"(?<!\S)(?P<name>-(?:[a-z]{{0,4}}(?:store|key))?pass(?:word|wd)?)(?:=|{_BLANK}){_VALUE}",
         # a field of a query or a form
         rf"""(?:[?&]|(?<!\S)(?:-d|-F|--(?:post-)?(?:data|form)[a-z-]{{0,10}})[ =\x1f]["']?)"""
         rf"(?P<name>[A-Za-z_-]{{2,64}}+)={_VALUE}",

@@ -108,7 +108,7 @@ def test_a_clear_name_makes_any_word_a_password(form):
 
 @pytest.mark.parametrize(
     "part",
-    ["a", "zip ", 'curl "', "echo a ", '"pass": "', " -o a,", ";host=a password=b ", "-pass "],
+    ["a", "zip $(", 'curl "', "echo a ", '"pass": "', " -o a,", ";host=a password=b ", "-pass "],
 )
 def test_the_time_is_linear_in_the_length(part):
     def seconds(length):
@@ -118,6 +118,10 @@ def test_the_time_is_linear_in_the_length(part):
         return time.process_time() - started
 
     assert seconds(40_000) < 20 * seconds(5_000) + 0.05
+
+
+def test_a_password_that_ends_in_pass_is_not_an_option():
+    assert hide_passwords("mysqldump -pdbpass shop2027") == "mysqldump -p*** shop2027"
 
 
 def test_no_password_is_guessed_among_several():
