@@ -21,7 +21,8 @@ from tests.limits.node import SharedNode
 pytestmark = [pytest.mark.slow, pytest.mark.cluster]
 
 LIMIT = 2 << 30
-SORT = "SELECT md5(range::TEXT) AS m FROM range(3000000) ORDER BY m"
+SORT = "SELECT repeat(md5(range::TEXT), 16) AS m FROM range(300000) ORDER BY m"
+"""A query that needs over 400 MB. Wide rows take less CPU time for that than many rows."""
 FILE = [{"name": "file", "type": "string", "default": ""}]
 
 
@@ -92,8 +93,11 @@ def fill_transient_queues(teams, report, log):
 
 
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("size", [2_000_000, limits.INPUT_VALUES.maximum])
-def test_one_team_fills_every_queue(capped, size):
+@pytest.mark.parametrize(
+    ("size", "transient_work"), [(2_000_000, "last"), (limits.INPUT_VALUES.maximum, "first")]
+)
+def test_one_team_fills_every_queue(capped, size, transient_work):
+    """Idle workers must make room for the largest values. Small ones leave new work the least."""
     teams, cap = capped
     report = teams.new_job(webhook=None, dispatch={"type": "report", "report": {"kind": "weekly"}})
     command = {"type": "command", "command": {"run": "seq 1000000"}}
@@ -106,7 +110,8 @@ def test_one_team_fills_every_queue(capped, size):
     teams.ok(
         "triggers", teams.named(job="convert", event_types=["file"], debounce="1h", key="event.id")
     )
-    fill_transient_queues(teams, report, log)
+    if transient_work == "first":
+        fill_transient_queues(teams, report, log)
 
     events = fill(
         teams, "events", lambda: {"type": "file", "data": text(limits.EVENT_SIZE.maximum)}
@@ -116,7 +121,8 @@ def test_one_team_fills_every_queue(capped, size):
     assert len(runs) * size > 150 << 20
     assert "greedy has used its share" in teams.send("cluster/status", by="root", method="GET").text
     assert "greedy has" not in teams.send("cluster/status", by="quiet", method="GET").text
-    fill_transient_queues(teams, report, log)
+    if transient_work == "last":
+        fill_transient_queues(teams, report, log)
     assert_quiet_team_missed_nothing(teams)
 
     for _ in range(2):
