@@ -98,10 +98,15 @@ def test_rare_situations_with_membership_changes(seed, tmp_path) -> None:
     assert broken_by(seed, tmp_path, ChangingWorld) is None
 
 
+def violations(known_seed: int, world: type[World], scratch: Any) -> Iterator[str]:
+    """Search for violations, from a seed that found one. An outdated seed only costs time."""
+    return (broken_by(seed, next(scratch), world) or "" for seed in (known_seed, *range(300)))
+
+
 def test_changes_that_are_not_serialized_lose_a_commit(scratch: Any, monkeypatch) -> None:
     monkeypatch.setattr(Members, "is_changing_members", lambda _: False)
-    violations = (broken_by(seed, next(scratch), ChangingWorld) or "" for seed in range(300))
-    assert any("committed entry" in text or "diverged at" in text for text in violations)
+    texts = violations(18, ChangingWorld, scratch)
+    assert any("committed entry" in text or "diverged at" in text for text in texts)
 
 
 def test_no_seed_with_reverted_replaced_or_moved_members_violates_an_invariant(scratch) -> None:
@@ -111,12 +116,14 @@ def test_no_seed_with_reverted_replaced_or_moved_members_violates_an_invariant(s
 
 
 @pytest.mark.parametrize(
-    ("rule", "world", "symptom"),
+    ("rule", "world", "seed", "symptom"),
     [
-        ("is_contradicted_by", RevertingWorld, "a snapshot replaced entries"),
-        ("is_displaced_in", ReturningWorld, "diverged at"),
+        ("is_contradicted_by", RevertingWorld, 1, "a snapshot replaced entries"),
+        ("is_displaced_in", ReturningWorld, 9, "diverged at"),
     ],
 )
-def test_without_a_rule_of_identity_a_write_is_lost(rule, world, symptom, scratch, monkeypatch):
+def test_without_a_rule_of_identity_a_write_is_lost(
+    rule, world, seed, symptom, scratch, monkeypatch
+):
     monkeypatch.setattr(Hello, rule, lambda *_: False)
-    assert any(symptom in (broken_by(seed, next(scratch), world) or "") for seed in range(300))
+    assert any(symptom in text for text in violations(seed, world, scratch))
