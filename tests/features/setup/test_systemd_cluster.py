@@ -3,6 +3,7 @@
 import json
 import re
 import secrets
+import time
 
 import pytest
 
@@ -42,6 +43,11 @@ def build_wheel(shared, source, version):
 @pytest.fixture(scope="module")
 def wheel(shared):
     return build_wheel(shared, ROOT, VERSION)
+
+
+def poll(condition):
+    """Wait for a condition that starts `chronosctl`, which is too expensive to do without pause."""
+    wait_for(lambda: condition() or time.sleep(2))
 
 
 def log_in(machine):
@@ -92,16 +98,16 @@ until [ -e finish ]; do n=$((n + 1)); echo $n; echo $n >> numbers; sleep 1; done
         """End the command, and check that it ran once and has its whole log."""
         self.wait_for_progress()
         (self._folder / "finish").touch()
-        wait_for(lambda: '"success"' in self.runs())
+        poll(lambda: '"success"' in self.runs())
         assert (self._folder / "starts").read_text() == "start\n"
         log = f"chronosctl run logs {self._name} 2>/dev/null"
-        wait_for(lambda: self._client.run(log).stdout == self.numbers())
+        poll(lambda: self._client.run(log).stdout == self.numbers())
 
 
 def wait_until_healthy(machine):
     """Wait until the machine's node serves requests, or asks for a login."""
     script = "chronosctl job list 2>&1 || true"
-    wait_for(lambda: not re.search("no node answers|NO_LEADER|NOT_READY", machine.output(script)))
+    poll(lambda: not re.search("no node answers|NO_LEADER|NOT_READY", machine.output(script)))
 
 
 def has_shipped_units(machine):
@@ -119,7 +125,7 @@ def wait_for_backup(machine):
         assert "failing" not in status, status
         return re.search(r'"checked_at": "', status)
 
-    wait_for(is_verified)
+    poll(is_verified)
 
 
 def test_a_server_is_installed_rebooted_and_backed_up(shared, wheel, tmp_path):
@@ -147,7 +153,7 @@ def test_a_server_is_installed_rebooted_and_backed_up(shared, wheel, tmp_path):
         assert shutdown.index("Stopped chronos-worker") < shutdown.index("Stopping chronos.service")
         assert "Failed with result" not in shutdown
         wait_until_healthy(server)
-        wait_for(lambda: "its machine was shut down" in counter.runs())
+        poll(lambda: "its machine was shut down" in counter.runs())
         assert run_command(server, "db1", "echo back") == "back"
 
         # The directory is newer than the node's sandbox.

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import sysconfig
 from contextlib import ExitStack, contextmanager, suppress
+from importlib.util import cache_from_source
 from pathlib import Path
 
 from engine.core.version import VERSION
@@ -19,7 +20,7 @@ from tests.kit.installation import uv
 from tests.kit.programs import require_program, require_root
 
 PYTHON_HOME = "/opt/python"
-"""Where a machine has the Python installation that runs the tests."""
+"""The path at which a machine mounts the Python installation that runs the tests."""
 LIBRARIES = "/opt/libraries"
 WHEELS = "/opt/wheels"
 PIP_OPTIONS = ("PIP_NO_INDEX=1", "PIP_NO_DEPS=1")
@@ -127,8 +128,6 @@ class Machine:
             echo {LIBRARIES} > "$(echo /opt/chronos/lib/*/site-packages)/libraries.pth"
             /opt/chronos/bin/pip install {WHEELS}/{wheel.name}
         """)
-        # A service may not write bytecode, and would compile the libraries at every start.
-        self.output("chronos openapi --output /dev/null")
         shutil.copytree(target, copy, symlinks=True)
 
     def reboot(self):
@@ -173,6 +172,23 @@ def install_libraries(folder):
         "-r",
         requirements,
     )
+    _copy_bytecode(folder)
+
+
+def _copy_bytecode(folder):
+    """Copy the libraries' bytecode from this environment, which has the same locked versions.
+
+    A service may not write bytecode, and would compile the libraries at every start.
+    """
+    installed = Path(sysconfig.get_path("purelib"))
+    for source in folder.rglob("*.py"):
+        original = installed / source.relative_to(folder)
+        if Path(cache_from_source(original)).exists():
+            if not source.samefile(original):  # bytecode is valid for one modification time
+                source.unlink()  # it may be a link into uv's cache
+                shutil.copy2(original, source)
+            (source.parent / "__pycache__").mkdir(exist_ok=True)
+            shutil.copyfile(cache_from_source(original), cache_from_source(source))
 
 
 def prepare_installation(folder, source=ROOT):
