@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, NoReturn
+from typing import Any, Final, NoReturn, cast
 
 import streamlit as st
 
@@ -54,11 +54,10 @@ class EditForm(ResourceForm):
             return client.request("PUT", path, document=document, key=key, if_match=version)
 
         intent = f"edit_{self.draft.identity}_{version}_{hash(str(document))}"
-        saved: dict[str, Any]
         saved, warnings = save_form(self.console, self.draft, intent, write)
         self.draft.put("version", saved["version"])
         self.console.flash_with_warnings(f"Saved {plain(ref)}", warnings)
-        return saved
+        return cast("dict[str, Any]", saved)
 
     def close(self, saved: Mapping[str, Any] | None = None) -> NoReturn:
         self.discard()

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Mapping
 from functools import cache
-from typing import Any, Final, NoReturn
+from typing import Any, Final, NoReturn, cast
 
 import streamlit as st
 
@@ -179,10 +179,9 @@ class ResourceForm:
             return client.request("POST", f"/api/v1/{plural}", document=document, key=key)
 
         intent = f"new_{self.draft.identity}_{hash(str(document))}"
-        saved: Json
         saved, warnings = save_form(self.console, self.draft, intent, write)
         self.console.flash_with_warnings(f"Saved {plain(ref_of(saved))}", warnings)
-        return saved
+        return cast("Json", saved)
 
     def close(self, saved: Mapping[str, Any] | None = None) -> NoReturn:
         """Discard the input and close the dialog. The page selects the saved resource, if given."""
