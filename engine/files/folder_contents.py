@@ -27,11 +27,13 @@ _DATA: Final = re.compile(
 )
 """A table, or a record of how far a job has got."""
 _SETTINGS: Final = re.compile(
-    r"(^|/)\.[^/]+"  # .env, .pgpass and .aws/credentials
-    r"|\.(env|ini|cfg|cnf|conf|properties|toml|ya?ml|tfvars|pem|key|crt|p12|sh)$"
-    r"|(^|[/_.-])(key(file)?|token|secret|cred(ential)?|pass(wd|word)?|login|auth|account|"
-    r"(kube)?config|setting|cookie|id_(rsa|ecdsa|ed25519))s?([_.-][^/]*)?$"
+    r"\.[^.]+|\.env\..+"  # such as .pgpass and .env.local
+    r"|.+\.(env|ini|cfg|cnf|conf|properties|tfvars|pem|key|crt|p12)"
+    r"|profiles\.yml|id_(rsa|ecdsa|ed25519)"
+    r"|(.*[_.-])?(key(file)?|token|secrets?|cred(ential)?s|pass(wd|word)?|login|auth|"
+    r"service.account|(kube)?config|settings|cookies)(\.\w+)?"
 )
+"""The names of configuration files. YAML, TOML and JSON alone are not, since they may be data."""
 _LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
 _REPLACEABLE_SUFFIXES: Final = (
     *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js"),
@@ -81,13 +83,14 @@ def is_settings(path: str) -> bool:
 
     >>> is_settings(".aws/credentials"), is_settings("gcp-key.json"), is_settings("profiles.yml")
     (True, True, True)
-    >>> is_settings("model.pkl"), is_settings("keys.csv"), is_settings(".state.yaml")
+    >>> is_settings("model.pkl"), is_settings("history.yaml"), is_settings("config.db")
     (False, False, False)
     """
-    path = path.lower()
-    name = path.rpartition("/")[2]
+    *folders, name = path.lower().split("/")
+    if ".git" in folders:  # a repository is broken without its config
+        return False
     is_data = is_database(name) or _DATA.search(name) is not None
-    return not is_data and _SETTINGS.search(path) is not None
+    return not is_data and _SETTINGS.fullmatch(name) is not None
 
 
 def is_log(path: str) -> bool:

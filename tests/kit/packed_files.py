@@ -7,6 +7,7 @@ import lzma
 import tarfile
 import tempfile
 import zipfile
+import zlib
 from pathlib import Path
 
 import duckdb
@@ -70,6 +71,7 @@ def pdf(text, **options):
 PACKERS = {
     "csv": csv,
     "csv.gz": lambda text: gzip.compress(csv(text)),
+    "git-object": lambda text: zlib.compress(b"blob 0\0" + csv(text), 1),
     "csv.bz2": lambda text: bz2.compress(csv(text)),
     "csv.xz": lambda text: lzma.compress(csv(text)),
     "zip": lambda text: zipped(first=b"", second=csv(text)),

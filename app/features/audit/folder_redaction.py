@@ -1,7 +1,7 @@
 """Removes a redacted text from the working folders of jobs.
 
-A result can be made again, but a folder may have the only copy of a database. So only logs,
-renderings and the folder's former states are deleted, and the other files are left to their owner.
+A result can be made again, but a folder may have the only copy of a database. So only logs
+and the folder's former states are deleted, and the other files are left to their owner.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from app.features.logs.redacted_files import FileVerdict, judge_file
 from app.node.context import NodeContext
 from app.writes.refused import Refused
 from engine.core.ids import JobId, new_request_id
-from engine.files.folder_contents import is_replaceable
+from engine.files.folder_contents import is_log
 from engine.files.folder_layers import Entry, Layer
 from engine.files.unpacking.unpacker import Unpacker
 from engine.model.runs.redaction import Replacer
@@ -59,7 +59,7 @@ class FolderRedaction:
         for layer in layers:
             former |= await self._search(job_id, await self._folders.layer(job_id, layer))
 
-        data = {name for name in current if not is_replaceable(name)}
+        data = {name for name in current if not is_log(name)}
         found = former | current
         obstacle = HELD if job.is_held else ""
         if found.keys() - data and not obstacle and not self._is_preview:

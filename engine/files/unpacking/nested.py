@@ -11,6 +11,7 @@ import lzma
 import tarfile
 import tempfile
 import zipfile
+import zlib
 from collections.abc import Callable, Iterator
 from compression import zstd
 from contextlib import contextmanager
@@ -71,6 +72,8 @@ class NestedReader:
             elif format_ in _ENCODINGS:
                 texts = codecs.iterdecode(_chunks(file), _ENCODINGS[format_], "replace")
                 yield from (text.encode() for text in texts)
+            elif format_ is Format.ZLIB:
+                yield from _inflated(file)
             elif format_ is Format.ZIP:
                 yield from self._zip_members(file, depth)
             elif format_ is Format.TAR:
@@ -142,3 +145,13 @@ def _chunks(file: IO[bytes]) -> Iterator[bytes]:
     # Unlike `read`, this returns what precedes the damage in a truncated stream.
     while chunk := file.read1(CHUNK_BYTES):  # type: ignore[attr-defined]  # all are buffered
         yield chunk
+
+
+def _inflated(file: IO[bytes]) -> Iterator[bytes]:
+    decompressor = zlib.decompressobj()
+    while not decompressor.eof:
+        compressed = decompressor.unconsumed_tail or file.read(CHUNK_BYTES)
+        content = decompressor.decompress(compressed, CHUNK_BYTES)
+        if not compressed and not content:
+            raise Unsearchable("it is damaged")
+        yield content

@@ -18,6 +18,7 @@ class Format(Enum):
     """A format that hides text. The value is the pattern with which such a file begins."""
 
     GZIP = rb"\x1f\x8b\x08"
+    ZLIB = rb"\x78[\x01\x9c\xda]"  # such as a Git object
     BZIP2 = rb"BZh[1-9]1AY&SY"
     XZ = rb"\xfd7zXZ\x00"
     ZSTD = rb"\x28\xb5\x2f\xfd|[\x50-\x5f]\x2a\x4d\x18"
@@ -34,10 +35,10 @@ class Format(Enum):
     UNSUPPORTED = (
         rb"7z\xbc\xaf\x27\x1c|Rar!\x1a\x07|\x04\x22\x4d\x18|\x1f\x9d|LZIP\x01|\x5d\x00\x00.\x00"
         rb"|\xff\x06\x00\x00sNaPpY|Obj\x01|ORC[\x00-\x1f]|PARE[\x00-\x1f]|PGDMP\x01"
-        rb"|\x89HDF\r\n"
+        rb"|\x89HDF\r\n|PACK\x00\x00\x00\x02"
     )
-    """7z, RAR, LZ4, compress, lzip, LZMA, Snappy, Avro, ORC, encrypted Parquet, a PostgreSQL dump
-    and HDF5."""
+    """7z, RAR, LZ4, compress, lzip, LZMA, Snappy, Avro, ORC, encrypted Parquet, a PostgreSQL dump,
+    HDF5 and a Git pack."""
 
 
 _PATTERNS: Final = {format_: re.compile(format_.value, re.DOTALL) for format_ in Format}

@@ -370,7 +370,7 @@ def test_a_folder_moves_between_workers_and_survives_the_leader_s_disk(tmp_path)
 
 def test_a_redaction_deletes_a_folder_s_logs_and_names_its_data(project, tmp_path):
     leak = "echo hunter$((20+2))"
-    write = f"{leak} > etl.log; {leak} | gzip > rows.csv.gz; echo 7 > count"
+    write = f"{leak} > etl.log; {leak} > dump.sql; echo 7 > count"
     project.apply(job("leaking", f"{write}; ! [ -e {tmp_path}/fail ] || ! {leak} > dump", code="."))
     project.succeed("leaking")
     (tmp_path / "fail").touch()
@@ -387,11 +387,11 @@ def test_a_redaction_deletes_a_folder_s_logs_and_names_its_data(project, tmp_pat
 
     done = redact()
     assert done.exit_code == 1
-    assert "chronosctl job folder default/leaking rows.csv.gz --clear" in done.stdout
+    assert "chronosctl job folder default/leaking dump.sql --clear" in done.stdout
     listing = project.node.request("GET", "/api/v1/jobs/default/leaking/folder")["files"]
-    assert [file["name"] for file in listing] == ["count", "rows.csv.gz"]
+    assert [file["name"] for file in listing] == ["count", "dump.sql"]
     assert project.try_ctl("job", "folder", "leaking", "dump", "--run", failed).exit_code
 
-    project.ctl("job", "folder", "leaking", "rows.csv.gz", "--clear", "--yes")
+    project.ctl("job", "folder", "leaking", "dump.sql", "--clear", "--yes")
     assert redact().exit_code == 0
     assert stored(project, "leaking", "count") == "7\n"

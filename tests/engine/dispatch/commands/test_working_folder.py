@@ -217,11 +217,14 @@ async def test_a_file_that_passes_a_secret_to_a_program_is_left_out(machine, lin
         "model.pkl",
         "orders.json",
         "report.html",
+        "history.yaml",
+        "accounts.json",
+        ".git/config",
     ],
 )
 async def test_a_secret_in_any_other_file_fails_the_run(machine, name):
     await machine.output("echo 1 > seen.yml")
-    ran = await machine.run(f"echo 7 rows from $TOKEN >> {name}", **SECRET)
+    ran = await machine.run(f"mkdir .git; echo 7 rows from $TOKEN >> {name}", **SECRET)
     assert ran.folder is None
     assert f"{name} cannot be: it contains one of the run's secrets" in ran.storage_error
 
