@@ -36,7 +36,8 @@ _ARGUMENTS: Final = (
 """Some arguments of the same program, and not of one in a substitution."""
 _PROGRAM_START: Final = r"""(?:(?<![^\s;|&("'`])|(?<=bin/))"""
 _NAME_AS_ARGUMENT: Final = re.compile(
-    r"""(?<![^\s;|&("'`])(?!(?<=sudo )-[EHin]\s)(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir)"""
+    r"""(?<![^\s;|&("'`])(?!(?<=sudo )-[EHin]\s)"""
+    r"(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir|find|(?:docker|podman|compose) exec)"
     rf"{_BLANK}(mysql|mariadb|mongo|zip|rar|7z)(?=\s)"
 )
 """Matches a name that here is a user's, a host's or a format's, as in `sudo -u mysql`."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
@@ -14,9 +15,14 @@ from engine.model.credentials.command_passwords import (
     passwords_in_command,
     restore_passwords,
 )
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import COMMAND_PROTOCOLS, WORKFLOW, Document, JobSpec, Target
 
 COMMAND_OPTIONS: Final = ("run", "command", "entrypoint", "args")
+_FACTORY_PASSWORDS: Final = (
+    *("admin", "guest", "password", "root", "secret", "test", "user"),
+    *("mariadb", "mongo", "mysql", "oracle", "postgres", "redis"),
+)
 _SCRIPT_STEP: Final = "script"
 
 
@@ -60,6 +66,20 @@ def command_passwords(spec: JobSpec) -> list[tuple[str, Password]]:
         for field, command in commands_of(spec.target).items()
         for password in passwords_in_command(command)
     ]
+
+
+def confidential_passwords(spec: JobSpec) -> list[str]:
+    """Return the passwords in a job's commands that its output and files must not show.
+
+    A factory setting, or one that the command also has as a name, is no secret. It is also an
+    ordinary word in that job's files, as `postgres` is in every dump.
+    """
+    passwords = [password.value for _, password in command_passwords(spec)]
+    if not passwords:
+        return []
+    shown = " ".join(map(hide_passwords, commands_of(spec.target).values()))
+    public = {HIDDEN, *_FACTORY_PASSWORDS, *re.findall(r"[\w-]+", shown)}
+    return [password for password in passwords if password not in public]
 
 
 def hidden_options(protocol: str, options: Mapping[str, Any]) -> Document:

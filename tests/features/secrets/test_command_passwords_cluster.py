@@ -18,5 +18,11 @@ def test_a_traced_command_does_not_print_its_hidden_password(tmp_path):
         project.apply(job | {"command": command})
         run = project.succeed("dump")
         log = project.ctl("logs", run["id"]).output
+
+        # These passwords are no secrets, and are ordinary words in the job's files.
+        for password in ("postgres", "shop"):
+            dump = f'PGPASSWORD={password} echo shop of "p"ostgres > "$CHRONOS_FILES/dump.sql"'
+            project.apply(job | {"command": dump})
+            assert project.files(project.succeed("dump")) == {"dump.sql": b"shop of postgres\n"}
     assert "printenv" in log
     assert PASSWORD not in f"{run} {log}"
