@@ -35,22 +35,18 @@ async def check_removal(
     Backups do not count, because they lack the moved history and may be deleted in turn.
     """
     results = await asyncio.to_thread(_results_off_the_node, node)
-    day_by_file = {
-        piece.name: day.day
-        for day in node.history.cold_storage.days().values()
-        if day.depot == depot.name
-        for piece in day.pieces
-    }
-    needed = results | day_by_file.keys()
+    days = [day for day in node.history.cold_storage.days().values() if day.depot == depot.name]
+    needed = results | {piece.name: piece.size for day in days for piece in day.pieces}
 
     others = [other.body for other in node.view.resources(DEPOT) if other.name != depot.name]
     for location in (*successors, *others):
         if needed:
-            needed -= await _file_names(node, location)
+            # An interrupted copy leaves a shorter file.
+            needed = dict(needed.items() - (await _file_sizes(node, location)).items())
     if not needed:
         return
 
-    stored = await _file_names(node, depot.body)
+    stored = await _file_sizes(node, depot.body)
     # Disabling a location that cannot be read is how its owner says that it is lost for good.
     if not stored and depot.body.get("enabled", True):
         raise _refusal(
@@ -58,13 +54,12 @@ async def check_removal(
             "or history",
             "make it available again; if its files are lost for good, set enabled: false first",
         )
-    only_copies = needed & stored
-    days = {day_by_file[name] for name in only_copies - results}
+    only_copies = needed.keys() & stored
     contents = []
-    if result_count := len(only_copies & results):
+    if result_count := len(only_copies & results.keys()):
         contents.append(counted(result_count, "result"))
-    if days:
-        contents.append(f"{counted(len(days), 'day')} of history")
+    if day_count := sum(any(piece.name in only_copies for piece in day.pieces) for day in days):
+        contents.append(f"{counted(day_count, 'day')} of history")
     if contents:
         raise _refusal(
             f"the cold storage {depot.name} has the only copy of {' and '.join(contents)}",
@@ -73,20 +68,22 @@ async def check_removal(
         )
 
 
-def _results_off_the_node(node: NodeContext) -> set[str]:
-    """Return the names that cold storage would have for the results that this node lacks."""
+def _results_off_the_node(node: NodeContext) -> dict[str, int]:
+    """Return the size of each result that this node lacks, by its name in cold storage."""
     require_history(node)
-    store = node.dispatch.contents
-    lacking = [file for file in files_after(node.history, 0) if not store.has(file)]
-    return {stored_name(COLD_FOLDER, file) for file in lacking}
+    return {
+        stored_name(COLD_FOLDER, file): size
+        for file, size in files_after(node.history, 0).items()
+        if not node.dispatch.contents.has(file)
+    }
 
 
-async def _file_names(node: NodeContext, location: Mapping[str, Any]) -> set[str]:
-    """Return the names of a location's files. One that does not respond has none."""
+async def _file_sizes(node: NodeContext, location: Mapping[str, Any]) -> dict[str, int]:
+    """Return the size of each file in a location. One that does not respond has none."""
     with suppress(ChronosError):
         storage = await open_storage(node, location)
-        return {name for name, _ in await asyncio.to_thread(storage.files)}
-    return set()
+        return dict(await asyncio.to_thread(storage.files))
+    return {}
 
 
 def _refusal(message: str, hint: str) -> Refused:

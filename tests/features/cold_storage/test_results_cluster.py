@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import shutil
 import signal
 
 import pytest
@@ -120,10 +121,14 @@ def test_cold_storage_with_the_only_copy_of_a_result_is_neither_deleted_nor_move
         moved = depot | {"place": str(store / "colder")}
         project.write({"moved.json": json.dumps(moved)})
 
+        shutil.copytree(store / "cold", store / "colder")
+        for copy in store.glob("colder/results/*/*/*"):
+            copy.write_text("interrupted")
         for change in (("delete", "depot", "old"), ("apply", "-f", project.folder / "moved.json")):
             assert "has the only copy of 1 result" in project.try_ctl(*change).stderr
 
         # A directory that is not mounted looks empty.
+        shutil.rmtree(store / "colder")
         (store / "cold").rename(store / "colder")
         assert "cannot be read" in project.try_ctl("delete", "depot", "old").stderr
         project.apply(moved)
