@@ -8,7 +8,6 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from functools import partial
-from itertools import cycle, repeat
 
 import httpx
 import pytest
@@ -25,7 +24,6 @@ LIMIT = 2 << 30
 SORT = "SELECT repeat(md5(range::TEXT), 16) AS m FROM range(300000) ORDER BY m"
 """A query that needs over 400 MB. Wide rows take less CPU time for that than many rows."""
 FILE = [{"name": "file", "type": "string", "default": ""}]
-LARGE, LARGEST = 2_000_000, limits.INPUT_VALUES.maximum
 
 
 @pytest.fixture
@@ -57,23 +55,6 @@ def fill(teams, path, body):
         accepted.append(response.json()["data"])
     assert response.status_code == 429, response.text[:500]
     return accepted
-
-
-def fill_with_runs(teams, job):
-    """Start runs until both sizes of input get 429, and return their sizes by ID.
-
-    Each size takes half of the bytes.
-    """
-    runs = {}
-    mixed = cycle([LARGEST, *[LARGE] * (LARGEST // LARGE)])
-    for sizes in (mixed, repeat(LARGEST), repeat(LARGE)):
-        for size in sizes:
-            response = teams.send(f"jobs/{job}/trigger", {"inputs": {"file": text(size)}})
-            if not response.is_success:
-                break
-            runs[response.json()["data"]["id"]] = size
-        assert response.status_code == 429, response.text[:500]
-    return runs
 
 
 def export(teams, by="greedy"):
@@ -112,7 +93,11 @@ def fill_transient_queues(teams, report, log):
 
 
 @pytest.mark.timeout(1200)
-def test_one_team_fills_every_queue(capped):
+@pytest.mark.parametrize(
+    ("size", "transient_work"), [(2_000_000, "last"), (limits.INPUT_VALUES.maximum, "first")]
+)
+def test_one_team_fills_every_queue(capped, size, transient_work):
+    """Idle workers must make room for the largest values. Small ones leave new work the least."""
     teams, cap = capped
     report = teams.new_job(webhook=None, dispatch={"type": "report", "report": {"kind": "weekly"}})
     command = {"type": "command", "command": {"run": "seq 1000000"}}
@@ -125,17 +110,19 @@ def test_one_team_fills_every_queue(capped):
     teams.ok(
         "triggers", teams.named(job="convert", event_types=["file"], debounce="1h", key="event.id")
     )
-    fill_transient_queues(teams, report, log)
+    if transient_work == "first":
+        fill_transient_queues(teams, report, log)
 
     events = fill(
         teams, "events", lambda: {"type": "file", "data": text(limits.EVENT_SIZE.maximum)}
     )
-    runs = fill_with_runs(teams, job)
+    runs = fill(teams, f"jobs/{job}/trigger", lambda: {"inputs": {"file": text(size)}})
     print(f"accepted {len(events)} events and {len(runs)} runs")
-    assert sum(runs.values()) > 150 << 20
+    assert len(runs) * size > 150 << 20
     assert "greedy has used its share" in teams.send("cluster/status", by="root", method="GET").text
     assert "greedy has" not in teams.send("cluster/status", by="quiet", method="GET").text
-    fill_transient_queues(teams, report, log)
+    if transient_work == "last":
+        fill_transient_queues(teams, report, log)
     assert_quiet_team_missed_nothing(teams)
 
     for _ in range(2):
@@ -143,18 +130,17 @@ def test_one_team_fills_every_queue(capped):
         cap.start_node()
         teams.assert_quiet_team_works()
         teams.server.arrivals.clear()
-        runs |= fill_with_runs(teams, job)
+        runs += fill(teams, f"jobs/{job}/trigger", lambda: {"inputs": {"file": text(size)}})
         wait_for_snapshot(cap.node)
         assert_quiet_team_missed_nothing(teams)
 
     print(f"cancelling {len(runs)} runs")
-    # Only an open run can be cancelled, so none was dropped. Those of each size end in a row.
-    for run_id in sorted(runs, key=runs.get):
-        response = teams.send(f"executions/{run_id}/cancel")
+    for run in runs:  # only an open run can be cancelled, so none was dropped
+        response = teams.send(f"executions/{run['id']}/cancel")
         assert response.is_success, response.text
     count = {"sql": "SELECT count(*) FROM executions WHERE status = 'cancelled'"}
     wait_for(lambda: teams.ok("sql", count)["rows"] == [[len(runs)]], what="the history has them")
-    teams.ok(f"jobs/{job}/trigger", {"inputs": {"file": text(LARGEST)}})
+    teams.ok(f"jobs/{job}/trigger", {"inputs": {"file": text(size)}})
     assert_quiet_team_missed_nothing(teams)
 
 
