@@ -162,6 +162,10 @@ def _compile(node: ast.expr, positions: list[int], depth: int) -> Reader:
     def inner(child: ast.expr) -> Reader:
         return _compile(child, positions, depth + 1)
 
+    def position_before(operand: ast.expr) -> int:
+        """Return the position of the operator, since Python records only those of operands."""
+        return positions[operand.col_offset - 1]
+
     position = positions[node.col_offset]
     if depth > DEPTH_MAX:
         raise ExpressionError(position, f"is nested deeper than {DEPTH_MAX} levels", "simplify it")
@@ -193,12 +197,12 @@ def _compile(node: ast.expr, positions: list[int], depth: int) -> Reader:
         case ast.UnaryOp(ast.USub(), operand):
             return _operation(ast.Sub(), lambda _view: 0, inner(operand), position)
         case ast.BinOp(left, sign, right):
-            return _operation(sign, inner(left), inner(right), position)
+            return _operation(sign, inner(left), inner(right), position_before(right))
         case ast.Compare(left, [comparison], [right]):
-            return _operation(comparison, inner(left), inner(right), position)
-        case ast.Compare():
+            return _operation(comparison, inner(left), inner(right), position_before(right))
+        case ast.Compare(_, _, [_, third, *_]):
             hint = "combine them with and: a < b and b < c"
-            raise ExpressionError(position, "comparisons cannot be chained", hint)
+            raise ExpressionError(position_before(third), "comparisons cannot be chained", hint)
         case ast.Call():
             raise ExpressionError(position, "function calls are not supported", "compare a value")
     raise ExpressionError(position, "is not supported", _EXAMPLE)

@@ -86,7 +86,7 @@ def test_error_refers_to_the_current_step() -> None:
         ("'größe' == .kind", 13, "invalid syntax", "such as"),
         ("error is null", 7, "'is' is not a known name", ""),
         ("1, 2", 1, "is not supported", ""),
-        ("1 < 2 < 3", 1, "cannot be chained", "a < b and b < c"),
+        ("1 < 2 < 3", 7, "cannot be chained", "a < b and b < c"),
         ("(1 + 2", 1, "'(' was never closed", ""),
         ("detail(1)", 1, "function calls are not supported", ""),
         ("step.offset_ms > 50ms", 20, "'ms' is not a known name", ""),
@@ -124,6 +124,12 @@ def test_syntax_error_has_a_position_and_a_hint(
 def test_evaluation_error_has_a_reason(text: str, reason: str) -> None:
     with pytest.raises(ExpressionError, match=reason):
         value(text)
+
+
+def test_evaluation_error_points_at_the_operator() -> None:
+    with pytest.raises(ExpressionError) as caught:
+        value("2 * 3 + 'a'")
+    assert caught.value.position == 7
 
 
 def test_large_products_become_floats() -> None:
