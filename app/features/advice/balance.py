@@ -97,7 +97,7 @@ async def plan_balance(services: Services, switched_off: bool, namespace: str | 
         hint = f"choose one that has at most {JOBS_MAX:,}"
         raise invalid("namespace", f"{windows:,} jobs have a fixed start window", hint)
     steady = sum(count for _, count in counts if count > FIRES_MAX) / SLOTS
-    why = "" if windows else "no job has a start window with `window_start: fixed` and may move"
+    why = "" if windows else "no job that fires this week has `window_start: fixed` and may move"
     idle = Load(Counter(), 0)
     balance = Balance(now_us, len(counts), windows, steady, idle, idle, [], why)
     if not selected:
