@@ -42,6 +42,8 @@ def faketime_environment(library: Path, clock_file: Path) -> dict[str, str]:
         "DONT_FAKE_MONOTONIC": "1",
         # Otherwise libfaketime ends timed waits at once, and threads that wait for the GIL spin.
         "FAKETIME_FORCE_MONOTONIC_FIX": "0",
+        # A faked `stat` takes a lock that all forks share, so a killed one can block the rest.
+        "NO_FAKE_STAT": "1",
     }
 
 
