@@ -35,11 +35,19 @@ def seaweedfs(tmp_path):
 def move_now(project, nodes, depot, most):
     """Have the nodes look at cold storage, as they do every five minutes, and wait for that."""
     age_results(nodes.nodes)
-    for waiting in ([nodes.leader()], nodes.nodes):
+
+    def counts():
+        return [len(stored_results(node)) for node in nodes.nodes]
+
+    def look():
         version = project.node.status()["applied_index"]
         project.apply(depot | {"description": f"as of {version}"})
-        for node in waiting:
-            wait_for(lambda node=node: len(stored_results(node)) <= most, 120, "results move")
+
+    look()
+    # On a busy machine, another node may take over the lead and finish the upload.
+    wait_for(lambda: len(stored_results(nodes.leader())) <= most, 120, "the leader uploads")
+    look()
+    wait_for(lambda: max(counts()) <= most, 120, "the others delete their copies")
 
 
 @pytest.mark.external
