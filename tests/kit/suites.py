@@ -26,6 +26,8 @@ SHORT = ("tests/analytics/", "tests/app/", "tests/engine/", "tests/features/", "
 """These modules are short. They run last, so that the workers finish together."""
 WAITING_DONE_AT = 0.67
 """After this share of the others, only the short modules remain."""
+LONGEST_WAITS = ("test_real_cron_month.py", "test_backups_integration.py")
+"""These wait for many minutes. They start first, so that the run does not end with idle cores."""
 CHANGES_NETWORK = {"test_torture.py": 1, "test_containers.py": 2}
 """These add network interfaces, which makes Chromium abort its requests. They run after the
 browser tests, the longest first."""
@@ -193,7 +195,7 @@ def _interleave(items):
         paths = [path for path in modules if modules[path] == waits]
         paths.sort(key=lambda path: CHANGES_NETWORK.get(path.name, 0))
         positions |= {path: (end * index / len(paths), waits) for index, path in enumerate(paths)}
-    items.sort(key=lambda item: positions[item.path])
+    items.sort(key=lambda item: (item.path.name not in LONGEST_WAITS, positions[item.path]))
 
 
 @pytest.hookimpl(tryfirst=True)
