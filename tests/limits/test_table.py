@@ -12,7 +12,7 @@ from app.api.main import LARGE_REQUESTS_AT_ONCE
 from engine.core import limits
 from engine.core.durations import format_duration
 from engine.core.limits.limit import MIB, MICROSECONDS, Limit, Scope
-from tests.kit.cluster import PATIENCE_S, ROOT
+from tests.kit.cluster import PATIENCE_S, ROOT, Node
 from tests.limits.cases import CASES, LATER_ERRORS, OTHER_TESTS
 from tests.limits.node import MEMORY_CAP, shared_node
 
@@ -76,8 +76,9 @@ def test_a_huge_anonymous_login_is_not_read(node, is_chunked):
 
 
 @pytest.mark.slow
-def test_the_largest_bodies_fit_in_memory_when_they_arrive_together(tmp_path):
+def test_the_largest_bodies_fit_in_memory_when_they_arrive_together(tmp_path, monkeypatch):
     """Empty objects take the most memory per value, and one emoji widens all of a text."""
+    monkeypatch.setattr(Node, "forks", None)  # a fork also has the libraries of every feature
     values = "{}," * (limits.JSON_VALUES.maximum // 2 - 10)
     body = f'{{"jobs":[{values}"\N{ROCKET}{"x" * 60 * MIB}"]}}'.encode()
     with shared_node(tmp_path) as node, ThreadPoolExecutor() as pool:  # without the others' data
