@@ -12,7 +12,10 @@ from tests.kit.scratch_tree import write_files
 pytestmark = pytest.mark.external
 
 STAND_IN = '#!/bin/sh\necho "${0##*/} $*" >> calls\n[ "$1" != "$FAILING" ]\n'
-GIT = '#!/bin/sh\n[ "$1" != merge-base ] || echo "before-${3#*/}"\n'
+GIT = """#!/bin/sh
+case $* in *unknown*) exit 1 ;; esac
+[ "$1" != merge-base ] || echo "before-${3#*/}"
+"""
 
 
 def ci_run(root, *arguments, failing="nothing"):
@@ -48,6 +51,12 @@ def test_the_gate_leaves_nothing_out(tmp_path):
 def test_the_gate_takes_the_commit_before_the_change(tmp_path):
     _, calls = ci_run(tmp_path, "--since=v1")
     assert "make test-extended GROUP=gate OPTIONS=--changed-since=before-v1" in calls
+
+
+def test_an_unknown_commit_is_refused_before_any_stage(tmp_path):
+    done, calls = ci_run(tmp_path, "--since=unknown")
+    assert (done.returncode, calls) == (2, set())
+    assert "--since=unknown" in done.stderr
 
 
 @pytest.mark.parametrize("stage", ["check", "test-quick", "test-extended"])
