@@ -185,9 +185,11 @@ def _describe_folder_files(
     for file in files:
         problem = file["unsearchable_because"]
         finding = f"cannot be searched ({problem})" if problem else "has the text"
-        subject = f"{file['name']} in the working folder of {file['job']} {finding}"
+        names = [file["name"]] if file["name"] else []
+        folder = f"{file['name']} in the working folder" if names else "The working folder"
+        subject = f"{folder} of {file['job']} {finding}"
         if reason := file["kept_because"]:
-            command = ["chronosctl", "job", "folder", file["job"], file["name"], "--clear"]
+            command = ["chronosctl", "job", "folder", file["job"], *names, "--clear"]
             yield f"{subject}, and is kept, because {reason}. To delete it: {shlex.join(command)}"
         else:
             yield f"{subject}, and {'would be' if is_preview else 'was'} deleted."

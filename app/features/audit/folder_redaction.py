@@ -20,9 +20,10 @@ from app.features.files.working_folders import WorkingFolders
 from app.features.logs.redacted_files import FileVerdict, judge_file
 from app.node.context import NodeContext
 from app.writes.refused import Refused
+from engine.core.errors import ChronosError
 from engine.core.ids import JobId, new_request_id
 from engine.files.folder_contents import is_log
-from engine.files.folder_layers import Entry, Layer
+from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.unpacking.unpacker import Unpacker
 from engine.model.runs.redaction import Replacer
 from engine.model.runs.working_folder import Commits
@@ -32,7 +33,7 @@ HELD: Final = "the job has runs under a legal hold"
 
 
 class FolderRedaction:
-    """One request's search of working folders. Its coroutines raise `ChronosError`."""
+    """One request's search of working folders."""
 
     def __init__(self, node: NodeContext, replacer: Replacer, actor: str, *, is_preview: bool):
         self._node, self._replacer, self._actor = node, replacer, actor
@@ -45,9 +46,22 @@ class FolderRedaction:
         """Delete what can be deleted, and return every file that has the text or may have it."""
         files = []
         for job_id, layers in self._node.view.retained_layers().items():
-            if job_id in jobs:
-                files += await self._redact_folder(job_id, jobs[job_id], layers)
+            if job := jobs.get(job_id):
+                try:
+                    files += await self._redact_folder(job_id, job, layers)
+                except (ChronosError, OSError) as error:  # the other folders are still redacted
+                    files.append(self._listed(job, "", str(error), MAY_BE_DATA))
         return files
+
+    def _listed(
+        self, job: ChosenJob, name: str, problem: str, kept_because: str
+    ) -> RedactedFolderFile:
+        return {
+            "job": job.name,
+            "name": self._replacer.replace(name),
+            "unsearchable_because": problem,
+            "kept_because": kept_because,
+        }
 
     async def _redact_folder(
         self, job_id: JobId, job: ChosenJob, layers: Collection[str]
@@ -65,18 +79,10 @@ class FolderRedaction:
         if found.keys() - data and not obstacle and not self._is_preview:
             obstacle = await self._delete(job_id, commits, current.keys() - data)
 
-        files: list[RedactedFolderFile] = []
-        for name, verdict in sorted(found.items()):
-            kept_because = MAY_BE_DATA if name in data else obstacle
-            files.append(
-                {
-                    "job": job.name,
-                    "name": self._replacer.replace(name),
-                    "unsearchable_because": verdict.problem,
-                    "kept_because": kept_because,
-                }
-            )
-        return files
+        return [
+            self._listed(job, name, verdict.problem, MAY_BE_DATA if name in data else obstacle)
+            for name, verdict in sorted(found.items())
+        ]
 
     async def _delete(self, job_id: JobId, commits: Commits, names: Collection[str]) -> str:
         """Delete some files and all former states. Return why that was refused, or ""."""
@@ -90,12 +96,15 @@ class FolderRedaction:
         return ""
 
     async def _search(self, job_id: JobId, entries: Layer) -> dict[str, FileVerdict]:
-        """Return the files that have the text or cannot be searched."""
+        """Return the files that have the text, also in their path, or cannot be searched."""
         files = {name: entry for name, entry in entries.items() if entry.content}
         contents = {entry.content for entry in files.values()}
         paths = {content: await self._folders.path(job_id, content) for content in contents}
         await asyncio.to_thread(self._judge_all, files.values(), paths)
         verdicts = {name: self._verdicts[entry.digest] for name, entry in files.items()}
+        for name, entry in entries.items():
+            if entry.kind is not Kind.DELETED and self._replacer.find(f"{name}\n{entry.target}"):
+                verdicts[name] = FileVerdict(is_deleted=True)
         return {name: verdict for name, verdict in verdicts.items() if verdict.is_deleted}
 
     def _judge_all(self, entries: Collection[Entry], paths: Mapping[str, Path]) -> None:

@@ -187,6 +187,7 @@ class RedactedFolderFile(ResponseModel):
 
     job: str
     name: str
+    """The file's path. It is empty if the whole folder cannot be read."""
     unsearchable_because: str
     """Why not all of it can be read. It is empty if the text was found."""
     kept_because: str

@@ -234,6 +234,7 @@ def test_code_that_would_replace_the_data_of_runs_is_refused(project):
     project.write({"history.csv": "day\nfrom the laptop\n"})
     refused = project.try_ctl("apply", "-f", project.folder / "chronos.yaml")
     assert "would replace history.csv" in refused.output
+    assert "job folder default/history history.csv --clear" in " ".join(refused.output.split())
     project.succeed("history")
     assert stored(project, "history", "history.csv") == "day\n1\n1\n"
 
@@ -395,3 +396,23 @@ def test_a_redaction_deletes_a_folder_s_logs_and_names_its_data(project, tmp_pat
     project.ctl("job", "folder", "leaking", "dump.sql", "--clear", "--yes")
     assert redact().exit_code == 0
     assert stored(project, "leaking", "count") == "7\n"
+
+
+def test_a_redaction_finds_paths_and_goes_on_after_an_unreadable_folder(project):
+    leak = "hunter$((20+2))"
+    project.apply(job("broken", "echo 1 > count", code="."))
+    project.apply(
+        job("named", f"touch {leak}.txt; ln -s {leak} link; echo {leak} > a.log", code=".")
+    )
+    project.succeed("broken")
+    project.succeed("named")
+    broken = project.node.request("GET", "/api/v1/jobs/default/broken")["id"]
+    shutil.rmtree(project.node.data_dir / "working-folders/stored" / broken)
+
+    command = ("access", "audit", "redact", "--job", "broken", "--job", "named")
+    done = project.try_ctl(*command, typed="hunter22")
+    assert done.exit_code == 1
+    assert "The working folder of default/broken cannot be searched" in done.stdout
+    for name in ("***.txt", "link"):
+        assert f"{name} in the working folder of default/named has the text" in done.stdout
+    assert "a.log in the working folder of default/named has the text, and was del" in done.stdout
