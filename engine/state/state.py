@@ -160,6 +160,8 @@ class State:
         folders: the working folders that runs have changed, by job id.
         queries: the saved queries that are not resources yet; empty from level 8 on.
         upgrade_notices: the jobs whose behavior a migration has changed, by job id.
+        unredacted_until_us: the runs that started until then may show the passwords of their
+            commands; 0 once they are redacted.
         held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
     """
 
@@ -240,6 +242,7 @@ class State:
     deleted_jobs: dict[JobId, KeptJob] = field(default_factory=dict)
     folders: dict[JobId, JobFolder] = field(default_factory=dict)
     upgrade_notices: dict[JobId, UpgradeNotice] = field(default_factory=dict)
+    unredacted_until_us: Instant = 0
     held: dict[str, int] = field(default_factory=dict, compare=False)
     held_by_run: dict[ExecutionId, tuple[str, dict[str, int]]] = field(
         default_factory=dict, compare=False

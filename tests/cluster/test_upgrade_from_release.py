@@ -112,6 +112,30 @@ def worker(scene):
     assert output.read_text() == "3\n"
 
 
+def printed_password(scene):
+    line = "set -x; true postgresql://ann:hunter2canary@db/shop; exit 1"
+    command = {"run": line, "labels": {"pool": "test"}}
+    scene.call("POST", "jobs", {"name": "dump", "schedule": "@manually", "command": command})
+    run = scene.run("default/dump")
+    process = WorkerProcess(scene.folder, "w0", *scene.nodes.nodes)
+    process.source = scene.nodes.leader().source
+    process.start()
+    try:
+        scene.wait_for_run("default/dump", "failed")
+    finally:
+        process.stop()
+
+    def shown_by(node):
+        paths = (f"executions/{run}", f"executions/{run}/logs")
+        return str([node.request("GET", f"/api/v1/{path}") for path in paths])
+
+    assert "ann:hunter2canary@" in shown_by(scene.nodes.leader())
+    yield []
+    for node in scene.nodes.nodes:
+        wait_for(lambda node=node: "hunter2canary" not in shown_by(node), what="it is redacted")
+        assert "ann:***@" in shown_by(node)
+
+
 def paused_event_backfill_redrive_and_step(scene):
     scene.job("event", "/${{ event.data.id }}")
     scene.job("backfill", schedule="@yearly", enabled=False)
@@ -181,6 +205,7 @@ def retry_delay_window_and_rate_quota(scene):
 
 
 WAITS = (
+    printed_password,
     approval_dependency_semaphore_and_queue,
     circuit_breaker_and_concurrency_quota,
     worker,

@@ -13,7 +13,15 @@ FEATURE = Feature(
         Command("access hold", "holds_cli:app"),
     ),
     pages=("audit",),
-    services=(Service("audit", "wiring:audit_verifier", on="every node"),),
+    services=(
+        Service("audit", "wiring:audit_verifier", on="every node"),
+        Service(
+            "earlier-passwords",
+            "earlier_passwords:EarlierPasswordRedactor",
+            when=lambda node: bool(node.view.unredacted_until_us),
+            may_return=True,
+        ),
+    ),
     alarms="wiring:alarms",
     setup="wiring:setup",
 )

@@ -155,7 +155,7 @@ def search(
         changed = 0
         db.execute(_CHOSEN)
         while rows := db.fetchmany(PAGE_ROWS):
-            files = files_by_run(node, [row[0] for row in rows])
+            files = {} if replacer.spares_files else files_by_run(node, [row[0] for row in rows])
             for run in map(ChosenRun._make, rows):
                 if run.id in steps:
                     result.unfinished.append(run)

@@ -13,7 +13,8 @@ from msgspec import structs
 from starlette.concurrency import run_in_threadpool
 
 from app.features.audit.chosen_runs import SearchResult, Selection, search
-from app.features.audit.redaction_writes import Redactor, summarize
+from app.features.audit.redaction_proposer import RedactionProposer
+from app.features.audit.redaction_writes import may_read_output, selection_of, summarize
 from app.features.audit.schemas import ErasedOutput, ErasePerson, UnchangedNamespace
 from app.node.services import Services
 from engine.core.clock import FOREVER_US, SECOND_US
@@ -41,7 +42,8 @@ class OutputErasure:
     def __init__(self, services: Services, actor: str, request: ErasePerson):
         self._services = services
         self._request = request
-        self._redactor = Redactor(services, actor)
+        self._actor = actor
+        self._proposer = RedactionProposer(services.context, actor)
         self._found: list[tuple[Sequence[str], SearchResult]] = []
         self.scope: ErasureScope | None = None
 
@@ -51,7 +53,9 @@ class OutputErasure:
         is_chosen = any(
             (request.runs, request.jobs, request.namespaces, request.since, request.until)
         )
-        selection = await self._redactor.selection(request) if is_chosen else _ALL_RUNS
+        selection = (
+            await selection_of(self._services, self._actor, request) if is_chosen else _ALL_RUNS
+        )
         scope = await run_in_threadpool(self._default_scope, keys)
         groups = [names for names in ([request.person], scope.keys) if names]
         read_us = FOREVER_US if request.dry_run else READ_US // len(groups)
@@ -73,7 +77,7 @@ class OutputErasure:
         if not is_chosen:
             scope = structs.replace(scope, has_held_runs=changes["held_runs"] > 0)
         self.scope = scope
-        if not self._redactor.may_read_output:
+        if not may_read_output(self._actor):
             changes["jobs"], changes["unsearchable_files"] = [], []
         return {**changes, "other_namespaces": others}
 
@@ -94,9 +98,11 @@ class OutputErasure:
         for names, found in self._found:
             runs = [*(match.run for match in found.matches), *found.unfinished]
             runs = [run for run in runs if not run.is_held]
-            await self._redactor.propose(json.dumps(names), pseudonym, runs, found.incidents)
+            await self._proposer.propose(
+                json.dumps(names), runs, found.incidents, pseudonym=pseudonym
+            )
         with suppress(TimeoutError):
-            await asyncio.wait_for(self._redactor.apply(), APPLY_S)
+            await asyncio.wait_for(self._proposer.apply(), APPLY_S)
 
 
 def _remove_other_namespaces(found: SearchResult, scope: Sequence[str]) -> list[UnchangedNamespace]:

@@ -28,7 +28,7 @@ def is_redacted(node: NodeContext, content: ContentId, path: Path) -> bool:
         has_text = any(
             judge_file(path, replacer, unpacker).is_deleted
             for redaction, replacer in open_redactions(node)
-            if not redaction.runs.keys().isdisjoint(runs)
+            if not (replacer.spares_files or redaction.runs.keys().isdisjoint(runs))
         )
     return has_text and not held_runs_among(node, (LogId(run, 1) for run in runs))
 
@@ -39,7 +39,7 @@ def apply_redactions(node: NodeContext, stored: StoredResults) -> None:
     for redaction in node.view.redactions():
         # The index alone could be that of an entry from before a restore.
         marker = f"{stored.folder}/redacted-{redaction.index}-{redaction.at}"
-        if storage.exists(marker):
+        if redaction.is_automatic or storage.exists(marker):
             continue
         require_history(node)
         of_runs = files_by_run(node, redaction.runs).values()

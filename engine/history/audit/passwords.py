@@ -23,7 +23,7 @@ _COMMAND_FIELD: Final = re.compile(rf'"field": ?"[^"]*\.(?:{"|".join(COMMAND_OPT
 _HAS_COMMAND: Final = f"regexp_matches({STORED_CHANGES}, '{_COMMAND_FIELD.pattern}')"
 _TRUNCATED: Final = "…"
 _ENDINGS: Final = ("", "'", '"', "@host", '"}', '\\"')
-"""What may have followed a password in which a command was truncated."""
+"""The texts that may complete a command that was truncated inside a password."""
 _BETWEEN_ARGUMENTS: Final = '","'
 
 

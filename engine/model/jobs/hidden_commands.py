@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 
 from msgspec import structs
@@ -68,18 +68,25 @@ def command_passwords(spec: JobSpec) -> list[tuple[str, Password]]:
     ]
 
 
-def confidential_passwords(spec: JobSpec) -> list[str]:
+def confidential_passwords(commands: Collection[str]) -> list[str]:
     """Return the passwords in a job's commands that its output and files must not show.
 
     A factory setting, or one that the command also has as a name, is no secret. It is also an
     ordinary word in that job's files, as `postgres` is in every dump.
     """
-    passwords = [password.value for _, password in command_passwords(spec)]
+    passwords = [each.value for command in commands for each in passwords_in_command(command)]
     if not passwords:
         return []
-    shown = " ".join(map(hide_passwords, commands_of(spec.target).values()))
+    shown = " ".join(map(hide_passwords, commands))
     public = {HIDDEN, *_FACTORY_PASSWORDS, *re.findall(r"[\w-]+", shown)}
     return [password for password in passwords if password not in public]
+
+
+def password_names(job: Document) -> set[str]:
+    """Return what the passwords in a job's document are given to, such as `PGPASSWORD`."""
+    commands: dict[str, str] = {}
+    _map_document(job, commands.setdefault)
+    return {each.name for command in commands.values() for each in passwords_in_command(command)}
 
 
 def hidden_options(protocol: str, options: Mapping[str, Any]) -> Document:

@@ -21,6 +21,7 @@ class Redaction(Value, frozen=True, kw_only=True):
         since_us: no row of these runs was recorded earlier.
         sealed: the text, encrypted.
         pseudonym: if set, the text is a JSON list of names, which this replaces as whole words.
+        is_automatic: if set, the text describes the passwords of commands, and no file is deleted.
         index: the log entry that recorded it, at the time `at`.
     """
 
@@ -28,6 +29,7 @@ class Redaction(Value, frozen=True, kw_only=True):
     since_us: Instant
     sealed: str
     pseudonym: str = ""
+    is_automatic: bool = False
     index: int = 0
     at: Instant = 0
 
@@ -54,7 +56,8 @@ class Replacer(NamedTuple):
     """Replaces the spans that `find` returns, which are sorted and do not overlap.
 
     If there are `literals`, every match contains one of them, so SQL can skip other rows.
-    With `deletes_unsearchable`, a file that cannot be searched counts as having the text.
+    With `deletes_unsearchable`, a file that cannot be searched counts as having the text. With
+    `spares_files`, no file is searched or deleted.
 
     >>> replacer = Replacer(lambda text: [(4, 7)], "***")
     >>> replacer.replace("one two three")
@@ -65,6 +68,7 @@ class Replacer(NamedTuple):
     replacement: str
     literals: Sequence[str] = ()
     deletes_unsearchable: bool = False
+    spares_files: bool = False
 
     def replace(self, text: str) -> str:
         parts, position = [], 0

@@ -149,6 +149,14 @@ class RedactRuns(Command, frozen=True, kw_only=True):
         return next(iter(self.redaction.runs)) if len(self.redaction.runs) == 1 else ""
 
 
+class FinishPasswordRedaction(Command, frozen=True, kw_only=True):
+    """Record that the runs of earlier releases no longer show the passwords of their commands."""
+
+    LEVEL = 8
+    FEATURE = "redacting earlier runs"
+    IS_AUTOMATIC = True
+
+
 class AttemptsNoted(Event, frozen=True, kw_only=True):
     """Refusals or secret uses were audited. `people` has the pseudonym of each one's actor."""
 
@@ -201,3 +209,7 @@ class RunsRedacted(Event, frozen=True, kw_only=True):
 
     redaction: Redaction
     quotations: dict[str, dict[str, str]]
+
+
+class PasswordRedactionFinished(Event, frozen=True, kw_only=True):
+    """The runs of earlier releases no longer show the passwords of their commands."""

@@ -29,6 +29,7 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
         save_former_queries(state)
         convert_incidents(state)
         convert_pushes(state)
+        state.unredacted_until_us = state.now if state.jobs else 0
 
 
 def _convert_queries(state: State) -> None:

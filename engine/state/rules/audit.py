@@ -20,7 +20,9 @@ from engine.state.messages.audit import (
     AuditChecked,
     AuditSigned,
     ErasePerson,
+    FinishPasswordRedaction,
     NoteAttempts,
+    PasswordRedactionFinished,
     PersonErased,
     RedactRuns,
     ReportAuditCheck,
@@ -266,6 +268,21 @@ def redacted(state: State, event: RunsRedacted) -> None:
     """Remember a redaction for all nodes, and apply it to the state."""
     state.redactions = (*state.redactions, event.redaction)
     replace_quotations(state, event.quotations)
+
+
+@decides(FinishPasswordRedaction)
+def finish_redaction(
+    _state: State, _command: FinishPasswordRedaction, _context: Context
+) -> Decision:
+    """Accept the leader's report that it has redacted the runs of earlier releases."""
+    yield PasswordRedactionFinished()
+    return Accepted()
+
+
+@evolves(PasswordRedactionFinished)
+def redaction_finished(state: State, _event: PasswordRedactionFinished) -> None:
+    """Note that no later leader needs to search those runs."""
+    state.unredacted_until_us = 0
 
 
 def _erase_as_level_3(state: State, name: str, person: str) -> None:

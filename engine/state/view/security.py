@@ -63,6 +63,11 @@ class SecurityView(BaseView):
         """Return the recent replacements of a text in the output of runs, oldest first."""
         return self._state.redactions
 
+    @property
+    def unredacted_until_us(self) -> Instant:
+        """The time until which runs may show the passwords of their commands, or 0."""
+        return self._state.unredacted_until_us
+
     def find_quotations(
         self,
         replacer: Replacer,

@@ -3,7 +3,7 @@
 import pytest
 
 from app.features.audit import output_erasure
-from app.features.audit.redaction_writes import Redactor
+from app.features.audit.redaction_proposer import RedactionProposer
 from app.features.logs.maintenance import LogMaintenance
 from app.features.logs.redaction import RedactionApplier
 from engine.core import limits
@@ -126,10 +126,10 @@ async def test_a_repeat_finishes_the_batches_of_an_interrupted_erasure(node, mon
     runs = [await node.run(LINE) for _ in range(3)]
     await member_of(node, "shop")
     monkeypatch.setattr(limits, "REDACTED_RUNS", limits.REDACTED_RUNS._replace(maximum=1))
-    propose = Redactor.propose
+    propose = RedactionProposer.propose
 
-    async def interrupted(self, text, pseudonym, runs, incidents):
-        await propose(self, text, pseudonym, runs[:1], incidents)
+    async def interrupted(self, text, runs, incidents, **options):
+        await propose(self, text, runs[:1], incidents, **options)
         raise NotReady("the leader is gone")
 
     async def status():
@@ -138,7 +138,7 @@ async def test_a_repeat_finishes_the_batches_of_an_interrupted_erasure(node, mon
         return response.status_code
 
     with monkeypatch.context() as patch:
-        patch.setattr(Redactor, "propose", interrupted)
+        patch.setattr(RedactionProposer, "propose", interrupted)
         assert await status() == 503
     assert await status() == 200
     assert not any(has_name(node, run) for run in runs)
