@@ -19,6 +19,7 @@ from typing import IO, Any, Final
 
 from engine.files.unpacking.documents import pdf_attachments, pdf_texts, table_texts
 from engine.files.unpacking.duckdb_tables import database_texts
+from engine.files.unpacking.git_packs import inserted_texts, packed_objects
 from engine.files.unpacking.signatures import HEAD_BYTES, Format, Unsearchable, format_of
 
 DEPTH_MAX: Final = 8
@@ -78,6 +79,8 @@ class NestedReader:
                 yield from self._zip_members(file, depth)
             elif format_ is Format.TAR:
                 yield from self._tar_members(file, depth)
+            elif format_ is Format.GIT_PACK:
+                yield from _joined(self._git_objects(file, depth))
             elif format_ is Format.PDF:
                 yield from pdf_texts(file)
                 for attachment in pdf_attachments(file):
@@ -105,6 +108,11 @@ class NestedReader:
             for member in archive:
                 if member.isreg() and (content := archive.extractfile(member)):
                     yield from self._part(content, depth)
+
+    def _git_objects(self, file: IO[bytes], depth: int) -> Iterator[bytes]:
+        with self._noting_problem():  # an error would discard what `_joined` has collected
+            for content, is_delta in packed_objects(file):
+                yield from inserted_texts(content) if is_delta else self._part(content, depth)
 
     def _part(self, part: IO[bytes], depth: int) -> Iterator[bytes]:
         """Yield the bytes of an unpacked part, and then the content that they hide in turn."""
@@ -145,6 +153,17 @@ def _chunks(file: IO[bytes]) -> Iterator[bytes]:
     # Unlike `read`, this returns what precedes the damage in a truncated stream.
     while chunk := file.read1(CHUNK_BYTES):  # type: ignore[attr-defined]  # all are buffered
         yield chunk
+
+
+def _joined(pieces: Iterator[bytes]) -> Iterator[bytes]:
+    """Join small pieces, because each costs a message to the caller and a search."""
+    chunk = bytearray()
+    for piece in pieces:
+        chunk += piece
+        if len(chunk) >= CHUNK_BYTES:
+            yield bytes(chunk)
+            chunk.clear()
+    yield bytes(chunk)
 
 
 def _inflated(file: IO[bytes]) -> Iterator[bytes]:

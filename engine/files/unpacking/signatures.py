@@ -24,6 +24,7 @@ class Format(Enum):
     ZSTD = rb"\x28\xb5\x2f\xfd|[\x50-\x5f]\x2a\x4d\x18"
     ZIP = rb"PK\x03\x04"  # also spreadsheets and other office documents
     TAR = rb".{257}ustar[\x00 ][0 ][0\x00]"
+    GIT_PACK = rb"PACK\x00\x00\x00[\x02\x03]"
     PARQUET = rb"PAR1\x15"
     ARROW = rb"ARROW1\x00\x00"
     PDF = rb"%PDF-\d"
@@ -35,10 +36,10 @@ class Format(Enum):
     UNSUPPORTED = (
         rb"7z\xbc\xaf\x27\x1c|Rar!\x1a\x07|\x04\x22\x4d\x18|\x1f\x9d|LZIP\x01|\x5d\x00\x00.\x00"
         rb"|\xff\x06\x00\x00sNaPpY|Obj\x01|ORC[\x00-\x1f]|PARE[\x00-\x1f]|PGDMP\x01"
-        rb"|\x89HDF\r\n|PACK\x00\x00\x00\x02"
+        rb"|\x89HDF\r\n"
     )
-    """7z, RAR, LZ4, compress, lzip, LZMA, Snappy, Avro, ORC, encrypted Parquet, a PostgreSQL dump,
-    HDF5 and a Git pack."""
+    """7z, RAR, LZ4, compress, lzip, LZMA, Snappy, Avro, ORC, encrypted Parquet, a PostgreSQL dump
+    and HDF5."""
 
 
 _PATTERNS: Final = {format_: re.compile(format_.value, re.DOTALL) for format_ in Format}
