@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 from engine.model.credentials.recognition import is_credential, looks_generated, may_name_credential
 from engine.model.credentials.redaction import HIDDEN, words_of
+from engine.model.credentials.shell_quoting import literal_starts
 
 ARGUMENT_SEPARATOR: Final = "\x1f"
 """Joins a list of arguments into one text, from which it can be split again."""
@@ -43,6 +44,13 @@ _NAME_AS_ARGUMENT: Final = re.compile(
 """Matches a name that here is a user's, a host's or a format's, as in `sudo -u mysql`."""
 _MYSQL: Final = r"mysql(?:dump|admin|check|import|pump|show|binlog|sh)?|mariadb(?:-\w+)?"
 _GAP: Final = f"(?:{_BLANK})?"
+_WORD: Final = r"""[^\s;|&<>"']{1,128}+"""
+_LFTP_COMMAND: Final = (
+    rf"{_PROGRAM_START}(?P<name>lftp)(?=\s)[^\n;|&]{{0,300}}?"
+    rf"""(?:\s-[ec]{_BLANK}["'](?:[^"']{{0,300}}?[;\n])??"""
+    r"""|<<-? ?["']?(?P<end>\w++)["']?(?:\n(?!\s*(?P=end)\b)[^\n]{0,300}+){0,20}?\n)[ \t]*+"""
+)
+"""Matches up to the start of a command in lftp's script, an argument or a here document."""
 
 
 def _after_user(option: str, separator: str) -> str:
@@ -55,13 +63,17 @@ _PASSWORD_OPTIONS: Final = {
     "7z[arz]?|rar|unrar": ("-h?p",),
     "zip|unzip": (f"-[a-z0-9]{{0,8}}P{_GAP}",),
     "mongo(?:sh|dump|restore|export|import)?|(?:docker|podman|helm registry) login"
-    "|cqlsh|rabbitmqadmin|ncftp(?:get|put|ls)": (f"-p{_BLANK}",),
+    "|cqlsh|rabbitmqadmin|ncftp(?:get|put|ls)|cypher-shell": (f"-p{_BLANK}",),
     "sqlcmd|bcp|ipmitool|mosquitto_[ps]ub": (f"-P{_GAP}",),
     "redis-cli|valkey-cli": (f"(?:-a|--pass){_BLANK}",),
     "ldap(?:search|add|modify|delete|whoami)": (f"-w{_GAP}",),
     "send[eE]mail": (f"-xp{_BLANK}",),
     "openssl": (f"-k{_BLANK}", f"""-pass(?:in|out|word)?{_BLANK}["']?pass:"""),
     "curl": (_after_user("-[A-Za-z]*u|--user", ":"), _after_user("-U|--proxy-user", ":")),
+    "etcdctl": (_after_user("--user", ":"),),
+    "snmp(?:bulk)?(?:get|walk)|snmp(?:set|trap)": (f"-A{_BLANK}", f"-X{_BLANK}"),
+    "pdftk": tuple(rf"{owner}_pw{_BLANK}(?!PROMPT\b)" for owner in ("user", "owner")),
+    "mailx?|s-nail": (f"""-S{_GAP}["']?smtp-auth-password=""",),
     "lftp": (_after_user("-u", ","),),
     "smbclient|rpcclient": (_after_user("-U|--user", "%"),),
 }
@@ -92,18 +104,25 @@ _SWITCH: Final = re.compile(
     r"|send|generate|force|expire|allow|enable|disable|hide|print|verify)[-_]"
 )
 """Matches a name that says what to do about a password, such as `--reset-password`."""
-_COUNT: Final = re.compile(r"\d{1,3}|\d*\.\d+")
+_WHICH_PASS: Final = re.compile(
+    r"(?i)\d{1,3}|\d*\.\d+|first|second|third|last|final|initial|single|both|all|full|quick"
+    r"|forward|backward"
+)
+"""Matches the values that count or choose the passes over some data."""
 _IDENTIFIER: Final = re.compile(r"(?i)(?:0x)?[0-9a-f-]+")
 """Matches hashes, fingerprints and UUIDs."""
 _KEY_CHARS_MIN: Final = 16
 _EXPRESSION: Final = r"[A-Za-z_.]++(?![^\s,;)])"
 """Matches what a script may assign to a lowercase name, as in `password=args.password`."""
 _NOT_A_PASSWORD: Final = re.compile(
-    r"\W*|[$<-].*|~?\.{0,2}/.*|%\w|\{.*|.*\$\{.*|.*\.(?:txt|json|pem|key|env|ya?ml|conf|gpg)"
+    r"\W*|<.*|~?\.{0,2}/.*|%\w|\{.*|.*\$\{.*|.*\.(?:txt|json|pem|key|env|ya?ml|conf|gpg)"
     r"|(?:\w+://|env:|file:|fd:|pass:).*|stdin|\d+:\d+",
     re.DOTALL,
 )
-"""Matches variables, options, paths, placeholders, port mappings and references to a password."""
+"""Matches paths, placeholders, port mappings and references to a password."""
+_PLACEHOLDER: Final = re.compile(r"\$(?:[({].*|\w+[$/].*|[A-Z0-9_]+\b.*|[A-Za-z_]+)", re.DOTALL)
+"""Matches a hash such as `$6$salt$...`, and the variables that a program may expand by itself."""
+_UNLIKE_AN_OPTION: Final = re.compile(r"-(?=.*\d)(?=.*[a-z])(?=.*[A-Z])[^\s$=/-]{6,}")
 _MAY_HAVE_PASSWORD: Final = re.compile(
     rf"(?i:pass|pw|token|secret|key|auth)|@|sudo|kinit|sqlplus|pdp|rman|{'|'.join(_PASSWORD_OPTIONS)}"
 )
@@ -131,10 +150,24 @@ def passwords_in_command(command: str) -> tuple[Password, ...]:
 def _search(command: str) -> tuple[Password, ...]:
     found: list[Password] = []
     for password in sorted([*_by_program(command), *_by_position(command), *_by_name(command)]):
-        is_literal = password.value == HIDDEN or not _NOT_A_PASSWORD.fullmatch(password.value)
-        if is_literal and (not found or found[-1].end <= password.start):
+        if _is_literal(password, command) and (not found or found[-1].end <= password.start):
             found.append(password)
     return tuple(found)
+
+
+def _is_literal(password: Password, command: str) -> bool:
+    """Return whether a value is the password itself, and not a variable, an option or a path."""
+    value = password.value
+    if value == HIDDEN:
+        return True
+    if _NOT_A_PASSWORD.fullmatch(value):
+        return False
+    if value.startswith("$"):
+        return password.start in literal_starts(command) and not _PLACEHOLDER.fullmatch(value)
+    if value.startswith("-"):
+        is_separate_word = command[password.start - 1].isspace()
+        return not is_separate_word and _UNLIKE_AN_OPTION.fullmatch(value) is not None
+    return True
 
 
 def hide_passwords(command: str) -> str:
@@ -189,6 +222,12 @@ def _positional_patterns() -> list[re.Pattern[str]]:
         rf"(?={_GAP}\|{_GAP}(?:{_READS_PASSWORD}))",
         rf"""{_PROGRAM_START}(?P<name>echo){_BLANK}["']?[\w.-]{{1,64}}+:{_VALUE}"""
         rf"""(?=["']?{_GAP}\|{_GAP}(?:sudo |/usr/sbin/)?chpasswd\b)""",
+        rf"""{_LFTP_COMMAND}open{_BLANK}(?:{_WORD}{_BLANK}){{0,4}}?"""
+        rf"""{_after_user("-u", ",")}{_VALUE}""",
+        rf"{_LFTP_COMMAND}user{_BLANK}{_WORD}{_BLANK}{_VALUE}",
+        # htpasswd -b FILE USER PASSWORD
+        rf"{_PROGRAM_START}(?P<name>htpasswd){_BLANK}-[cmB]?b[cmB]{{0,2}}"
+        rf"(?:{_BLANK}(?!-){_WORD}){{2}}{_BLANK}{_VALUE}",
         # the options of a mount
         rf"""(?<!\S)-o{_BLANK}["']?(?:[^\s,]{{1,128}}+,){{0,16}}?(?P<name>pass(?:word)?)="""
         r"""(?P<bare>[^\s,'"$`;|&()]{1,256}+)(?![$`(])""",
@@ -292,14 +331,15 @@ def _is_named_password(match: re.Match[str]) -> bool:
 
 def _is_abbreviated_password(name: str, prefix: str, value: str) -> bool:
     """Return whether a name such as `DBPASS` has a password, unlike `BYPASS=cache` or `PASS=2`."""
-    if _COUNT.fullmatch(value) or not is_credential("password", value):
+    if _WHICH_PASS.fullmatch(value) or not is_credential("password", value):
         return False
     if _HAS_LOGIN.search(prefix):
         return True
     if _OTHER_MEANING.search(prefix):
         return False
     if _PASSWORD_NAME.search(name):
-        return is_credential(name, value)
+        may_name_a_stage = name.lower().endswith("pass") and value.isalpha() and value.islower()
+        return not may_name_a_stage and is_credential(name, value)
     return _LETTERS_AND_DIGITS.fullmatch(value) is not None or _is_key(name, value)
 
 

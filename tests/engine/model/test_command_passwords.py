@@ -43,6 +43,7 @@ WITH_PASSWORD = [
     "java -Ddb.password=CANARY -Dpassword=CANARY -jar load.jar",
     "spark-submit --conf spark.jdbc.password=CANARY load.py",
     "password=CANARY; tool",
+    "lftp <<END\nopen -u ann,CANARY ftp.example.org\nEND",
     'psql "user=a password=CANARY host=db"',
 ]
 WITHOUT_PASSWORD = [
@@ -81,6 +82,8 @@ WITHOUT_PASSWORD = [
     "op run -- env DB_PASSWORD=op://vault/db/password python x.py --password env:DB_PW",
     "NUM_PASS=3 python train.py --num_pass 3",
     "manage --rotate-password appuser",
+    "lftp host <<END\nget a\nEND\nuser add ann",
+    "sh <<END\nmysqldump -p'$db2Pw' shop\nEND",
 ]
 for line in (Path(__file__).parents[2] / "data/crontab-commands.txt").read_text().splitlines()[1:]:
     (WITH_PASSWORD if "CANARY" in line else WITHOUT_PASSWORD).append(line)
@@ -108,7 +111,19 @@ def test_a_clear_name_makes_any_word_a_password(form):
 
 @pytest.mark.parametrize(
     "part",
-    ["a", "zip $(", 'curl "', "echo a ", '"pass": "', " -o a,", ";host=a password=b ", "-pass "],
+    [
+        *(
+            "a",
+            "zip $(",
+            'curl "',
+            "echo a ",
+            '"pass": "',
+            " -o a,",
+            ";host=a password=b ",
+            "-pass ",
+        ),
+        *("lftp -e 'a;", "lftp <<A\n", "PGPASSWORD='$a1b' "),
+    ],
 )
 def test_the_time_is_linear_in_the_length(part):
     def seconds(length):
@@ -133,3 +148,19 @@ def test_a_dollar_sign_between_single_quotes_is_part_of_the_password():
     assert (
         hide_passwords("psql 'postgresql://a:Hunter2$xyz@db/s'") == "psql 'postgresql://a:***@db/s'"
     )
+
+
+@pytest.mark.parametrize("password", ["$uperS3cret", "-Xk29fjq"])
+@pytest.mark.parametrize(
+    "form",
+    [
+        "mysqldump -p'#' shop",
+        "PGPASSWORD='#' pg_dump",
+        """echo "it's time"; load --password '#' | ssh vault 'cat > a'""",
+        "sshpass -p '#' ssh db",
+    ],
+)
+def test_a_quoted_password_may_begin_like_a_variable_or_an_option(form, password):
+    command, hidden = form.replace("#", password), form.replace("#", "***")
+    assert hide_passwords(command) == hidden
+    assert restore_passwords(f"{hidden}; true", command) == f"{command}; true"
