@@ -108,6 +108,11 @@ def _stored_name(storage: Storage, log: LogId) -> str:
 
 def _stored_logs(storage: Storage) -> Iterator[tuple[str, LogId]]:
     """Yield the logs of a location with their names."""
-    for name in storage.walk(COLD_FOLDER):
-        if log := LogId.parse(name.rpartition("/")[2]):
+    return logs_among(storage.walk(COLD_FOLDER))
+
+
+def logs_among(names: Iterable[str]) -> Iterator[tuple[str, LogId]]:
+    """Yield the names in cold storage that are those of logs, each with its log."""
+    for name in names:
+        if name.startswith(f"{COLD_FOLDER}/") and (log := LogId.parse(name.rpartition("/")[2])):
             yield name, log

@@ -15,6 +15,7 @@ from engine.core.errors import InvalidDocument, NotReady
 from engine.guard.namespace_set import NamespaceSet
 from engine.guard.visibility import FULL_VISIBILITY
 from engine.history.retention.policy import Retention, Rule
+from engine.logs.store import LogId, cold_names
 from engine.raft.membership import Membership
 from tests.kit.features.cold_storage import DAY_US, attempts_in, node_with_depot
 
@@ -174,6 +175,38 @@ async def test_a_location_with_the_only_copy_of_a_day_is_deleted_only_once_it_is
         disabled = {"name": "old", "place": str(tmp_path / "depot"), "enabled": False}
         assert (await node.client.put("/api/v1/depots/old", json=disabled)).is_success
         assert (await node.client.delete("/api/v1/depots/old")).is_success
+
+
+async def test_a_move_to_a_location_that_cannot_be_read_is_refused_for_that_reason(
+    tmp_path, monkeypatch
+):
+    async with node_with_depot(tmp_path) as node:
+        monkeypatch.setitem(vars(node.api_node.config.cluster), "backup_folders", (tmp_path,))
+        await node.run("nightly")
+        await node.depots.move_due_history()
+        (tmp_path / "new").write_text("a file instead of a folder")
+        moved = {"name": "old", "place": str(tmp_path / "new")}
+        refusal = await node.client.put("/api/v1/depots/old", json=moved)
+        assert "the new location cannot be read" in refusal.text
+
+
+async def test_a_move_is_refused_until_the_logs_are_copied_too(tmp_path, monkeypatch):
+    async with node_with_depot(tmp_path) as node:
+        monkeypatch.setitem(vars(node.api_node.config.cluster), "backup_folders", (tmp_path,))
+        old, new = tmp_path / "depot", tmp_path / "new"
+        run = await node.run("nightly")
+        await node.depots.move_due_history()
+        shutil.copytree(old, new)
+        (name, _), (expired, _) = (cold_names(LogId(each, 1)) for each in (run, "exe_expired"))
+        for path in (old / name, old / expired):
+            path.parent.mkdir(parents=True)
+            path.write_bytes(b"a moved log")
+
+        moved = {"name": "old", "place": str(new)}
+        refusal = await node.client.put("/api/v1/depots/old", json=moved)
+        assert "has the only copy of 1 log" in refusal.text
+        shutil.copytree((old / name).parent, (new / name).parent)
+        assert (await node.client.put("/api/v1/depots/old", json=moved)).is_success
 
 
 async def test_a_follower_archives_attempts_before_the_leader_deletes_them(tmp_path: Path) -> None:
