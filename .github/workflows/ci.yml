@@ -59,7 +59,8 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run --since=${{ github.event.pull_request.base.sha || github.event.before }}
+      # A new tag has no previous commit, and that of a forced push is not in the checkout.
+      - run: .ci/run --since=${{ github.event.pull_request.base.sha || (!github.event.created && !github.event.forced && github.event.before) || '' }}
         if: github.event_name == 'push' || github.event_name == 'pull_request'
       - run: .ci/run --all --shard=${{ matrix.shard }}/6
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
