@@ -109,10 +109,12 @@ class WorkingFolders:
         if not (commits := self._node.view.folder_commits(job_id)):
             return
         merged = await self.state(job_id, commits)
+        job = self._node.view.job(job_id)
+        job_name = f"{job.namespace}/{job.name}" if job else job_id
 
         def check() -> None:
             with open_archive(self._store.path(code)) as archive:
-                FolderStart(archive, merged)
+                FolderStart(archive, merged, job_name)
 
         try:
             await asyncio.to_thread(check)

@@ -21,6 +21,9 @@ class FolderStart:
     A run's change hides the code's file of that name, until a person deploys another such file.
     That one wins only if it is a source or a rendering.
 
+    Args:
+        job: the job's `namespace/name`, for the commands that a refusal suggests.
+
     Attributes:
         entries: the merged layers, including the entries that are not applied.
         code: the files that come from the code.
@@ -30,7 +33,8 @@ class FolderStart:
         Refused: the code would replace data that runs have written.
     """
 
-    def __init__(self, archive: CodeArchive, merged: Merged):
+    def __init__(self, archive: CodeArchive, merged: Merged, job: str):
+        self._job = job
         self._archive = archive
         self._contested = merged.contested
         self.entries = merged.entries
@@ -66,13 +70,14 @@ class FolderStart:
         return all(path in self.entries for path in below)
 
     def _check(self) -> None:
+        folder_command = f"chronosctl job folder {shlex.quote(self._job)}"
         for path in self._superseded:
             entry = self.entries[path]
             if _has_data(path, entry) and entry.digest != self.code_digest(path):
                 raise Refused(
                     f"the job's code would replace {path}, which its runs have written; to keep "
                     "their data, list the file in .chronosignore and apply the job again, or to "
-                    f"discard it, use chronosctl job folder JOB {shlex.quote(path)} --clear"
+                    f"discard it, use {folder_command} {shlex.quote(path)} --clear"
                 )
         # Writing through a link could reach any file of the machine.
         leaves = {path for path, entry in self.stored.items() if entry.kind is not Kind.FOLDER}
@@ -81,7 +86,7 @@ class FolderStart:
             if clashes := leaves.intersection(folders_above(path)):
                 raise Refused(
                     f"{min(clashes)} is both a file and a folder in the working folder; rename it "
-                    "in the code, or use chronosctl job folder --clear"
+                    f"in the code, or use {folder_command} --clear"
                 )
 
     def code_digest(self, path: str) -> str:

@@ -49,10 +49,16 @@ class _Found(NamedTuple):
 
 
 class WorkingFolder:
-    """The folder with an attempt's code. `notes` is a folder of Chronos's, for use beside it."""
+    """The folder with an attempt's code.
 
-    def __init__(self, folder: Path, notes: Path):
+    Args:
+        notes: a folder of Chronos's, for use beside it.
+        job: the job's `namespace/name`.
+    """
+
+    def __init__(self, folder: Path, notes: Path, job: str):
         self._folder = folder
+        self._job = job
         self._download, self._baseline = notes / "download", notes / "baseline"
 
     async def fill(
@@ -85,7 +91,7 @@ class WorkingFolder:
         self, archive_path: Path, code_us: Instant, merged: Merged, account: Account
     ) -> FolderStart:
         with open_archive(archive_path) as archive:
-            start = FolderStart(archive, merged)
+            start = FolderStart(archive, merged, self._job)
             owner = (account.uid, account.gid) if account.is_other_user else None
             archive.unpack(self._folder, owner, start.code, code_us)
         for parent in {path.rpartition("/")[0] for path in start.stored}:
@@ -155,7 +161,7 @@ class WorkingFolder:
         if not changed and expected == statuses.keys():  # most runs leave nothing
             return RecordedFolder(None, [])
         with open_archive(Path(baseline.archive)) as archive:
-            start = FolderStart(archive, Merged(baseline.entries, []))
+            start = FolderStart(archive, Merged(baseline.entries, []), self._job)
             recorder = FolderRecorder(start, secrets, save)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})

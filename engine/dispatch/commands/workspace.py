@@ -205,7 +205,7 @@ class Workspace:
 
         self._notes.mkdir(mode=0o700, exist_ok=True)
         order, path = self._order, self._create(CODE_VARIABLE)
-        folder = WorkingFolder(path, self._notes)
+        folder = WorkingFolder(path, self._notes, order.folder_owner)
         start = await folder.fill(archive, order.code_us, commits, fetch, self._account)
         section = self._area.section(job_paths.SECTION, self._account)
         parent = section / order.owner_in(Area.FOLDERS)
@@ -293,7 +293,7 @@ class Workspace:
                 f"it wrote ../{name}, which is outside its working folder and does not last; "
                 "use a path inside it, or name the folder above as the job's code"
             )
-        folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes)
+        folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes, self._order.folder_owner)
         try:
             changes, warnings = folder.record(self._order.redacted_texts, save)
         except FolderNotStored as refusal:

@@ -132,7 +132,7 @@ class RemoteWorkspace:
         merged = await read_state(self._commits or (), read)
         with ExitStack() as stack:
             archive = await asyncio.to_thread(stack.enter_context, open_archive(code))
-            yield await asyncio.to_thread(FolderStart, archive, merged)
+            yield await asyncio.to_thread(FolderStart, archive, merged, self._order.folder_owner)
 
     async def _add_code(self, upload: Upload, code: Path) -> None:
         """Add the code, and what earlier runs have left beside it."""
