@@ -8,7 +8,7 @@ import time
 import pytest
 
 from engine.core.version import VERSION
-from tests.kit.cluster import ROOT, wait_for
+from tests.kit.cluster import PATIENCE_S, ROOT, wait_for
 from tests.kit.installation import uv
 from tests.kit.servers import systemd
 
@@ -18,6 +18,7 @@ UNITS = ("chronos.service", "chronos-worker.service")
 CONFIG = "/etc/chronos/chronos.yaml"
 FLAGS = "--service --worker --users '*'"
 BACKUP = json.dumps({"kind": "backup", "name": "night", "place": "/mnt/backups/chronos"})
+POLL_PAUSE_S = 2.2
 PREVIEW = "chronosctl apply --dry-run -f -"
 PERMIT_BACKUPS = "chronosctl cluster settings set cluster.backup_folders=/mnt/backups --restart"
 
@@ -47,7 +48,10 @@ def wheel(shared):
 
 def poll(condition):
     """Wait for a condition that starts `chronosctl`, which is too expensive to do without pause."""
-    wait_for(lambda: condition() or time.sleep(2))
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        assert time.monotonic() < deadline, f"not within {PATIENCE_S} s: {condition}"
+        time.sleep(POLL_PAUSE_S)
 
 
 def log_in(machine):
