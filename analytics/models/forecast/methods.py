@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.stats.arrays import Floats
+from analytics.stats.seasonality import group_medians
 
 # statsmodels takes seconds to import, and a node that only displays forecasts never fits a model.
 # It is therefore imported inside the functions that need it.
@@ -113,15 +114,15 @@ class LevelSeason:
     def _season(self, values: Floats, positions: NDArray[np.int64]) -> Floats:
         """Return the effect of each position in the season, shrunk toward 0 if rarely observed."""
         added = np.zeros(self.period)
-        if self.period == 1:
+        if self.period == 1 or not len(values):
             return added
         usual = np.median(values[-MEDIAN_WINDOW:])
         most = WEEKS_MAX if self.period % 7 == 0 else SEASONS_MAX
         order = np.argsort(positions, kind="stable")
-        distinct, starts = np.unique(positions[order], return_index=True)
-        for position, samples in zip(distinct, np.split(values[order], starts[1:]), strict=True):
-            apart = samples[-most:] - usual
-            added[position] = np.median(apart) * len(apart) / (len(apart) + PRIOR)
+        ends = np.cumsum(np.bincount(positions))[positions[order]]
+        recent = order[ends - np.arange(len(order)) <= most]  # the last values of each position
+        present, medians, counts, *_ = group_medians(values[recent] - usual, positions[recent])
+        added[present] = medians * counts / (counts + PRIOR)
         return added
 
 
