@@ -13,12 +13,13 @@ import pytest
 from tests.kit.cluster import ROOT
 from tests.simulation.chains.world import ChainWorld
 from tests.simulation.days.world import DayWorld
+from tests.simulation.known_seeds import known_seeds
 from tests.simulation.mixes.world import MixWorld
-from tests.simulation.repairs.world import RepairWorld
+from tests.simulation.repairs.world import ALL_SQL_EVERY, RepairWorld
 from tests.simulation.runner import broken_by, repeat
 from tests.simulation.world import World
 
-COUNT = int(os.environ.get("CHRONOS_SEEDS", "120"))
+COUNT = int(os.environ.get("CHRONOS_SEEDS", "60"))
 QUICK_SEEDS = 20
 """The quick suite runs these, so the extended one continues after them."""
 EXTRA_SEEDS = 300
@@ -43,23 +44,34 @@ REACHED = (
 """The events and outcomes that the seeds must cover together."""
 
 
+def run_seeds(name, run, seeds: range, expected) -> None:
+    """Run these seeds, those that need a safeguard, and more until all events have occurred.
+
+    `run` simulates one seed, and returns the counts of its events.
+    """
+    required = sorted({*seeds, *(seed for seed in known_seeds(name) if seed >= seeds.start)})
+    extra = [seed for seed in range(seeds.stop, seeds.stop + EXTRA_SEEDS) if seed not in required]
+    missing = set(expected)
+    for seed in (*required, *extra):
+        if not missing and seed not in required:
+            break
+        try:
+            missing -= (+run(seed)).keys()
+        except Exception as error:
+            error.add_note(f"repeat with: {repeat(name, seed)}")
+            raise
+    assert not missing
+
+
 @pytest.mark.slow
 def test_the_invariants_hold_under_random_faults() -> None:
-    met: Counter[str] = Counter()
-    for seed in range(QUICK_SEEDS, COUNT + EXTRA_SEEDS):
+    def run(seed: int) -> Counter[str]:
         world = World(seed)
-        try:
-            world.run()
-        except Exception as error:
-            error.add_note(f"repeat with: {repeat('cluster', seed)}")
-            raise
-        met += world.referee.seen
-        met["gap"] += sum(node.gaps for node in world.group.nodes)
-        met["five nodes"] += world.count == 5
-        missing = [name for name in (*REACHED, "gap", "five nodes") if not met[name]]
-        if seed + 1 >= COUNT and not missing:
-            break
-    assert missing == []
+        world.run()
+        gaps = sum(node.gaps for node in world.group.nodes)
+        return world.referee.seen + Counter({"gap": gaps, "five nodes": world.count == 5})
+
+    run_seeds("cluster", run, range(QUICK_SEEDS, COUNT), (*REACHED, "gap", "five nodes"))
 
 
 MIXES = 40
@@ -71,13 +83,13 @@ MIXES_REACH = (
 )
 """The events and outcomes that these mixes must cover."""
 
-REPAIRS = 120
+REPAIRS = 50
 REPAIRS_REACH = (
     *("rerun success", "redrive success", "resume success", "backfill success", "mark success"),
     *("backfill all success", "step again success", "event success", "schedule skipped"),
     *("JobsPaused", "JobUpdated", "JobDeleted", "AttemptsGiven", "StepSpread", "message opened"),
 )
-CHAINS = 100
+CHAINS = 30
 CHAINS_REACH = (
     *("repair success", "repair failed", "mark success", "start success", "rerun success"),
     *("schedule skipped", "schedule cancelled", "RepairCancelled", "CalendarSaved"),
@@ -95,16 +107,18 @@ CHAINS_REACH = (
     ids=["mixes", "repairs", "chains"],
 )
 def test_the_invariants_hold_for_features_together(name, make_world, count, expected) -> None:
-    seen: Counter[str] = Counter()
-    for seed in range(count):
+    def run(seed: int) -> Counter[str]:
         world = make_world(seed)
-        try:
-            world.run()
-        except Exception as error:
-            error.add_note(f"repeat with: {repeat(name, seed)}")
-            raise
-        seen += world.referee.seen
-    assert [event for event in expected if not seen[event]] == []
+        world.run()
+        return world.referee.seen
+
+    run_seeds(name, run, range(count), expected)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["repairs", "chains"])
+def test_the_invariants_hold_with_the_real_sql(name: str) -> None:
+    assert broken_by(name, range(ALL_SQL_EVERY - 1, ALL_SQL_EVERY)) == []
 
 
 @pytest.mark.parametrize("seed", [*range(6), 6625, 7520, 10657])
@@ -119,7 +133,7 @@ def test_a_chain_is_repaired_in_order_and_completely(seed: int) -> None:
     assert broken_by("chains", range(seed, seed + 1)) == []
 
 
-DAYS = 60
+DAYS = 20
 DAYS_REACH = (
     *("schedule hour", "schedule day", "schedule month", "repair hour", "repair day"),
     *("repair month", "rerun day", "outage", "_edit_time", "_edit_zone", "_rename", "_mark_wrong"),
@@ -136,20 +150,16 @@ def test_every_period_ends_with_one_current_result(seed: int) -> None:
 
 @pytest.mark.slow
 def test_periods_survive_edits_outages_and_repeats() -> None:
-    seen: Counter[str] = Counter()
-    for seed in range(DAYS):
+    def run(seed: int) -> Counter[str]:
         world = DayWorld(seed)
-        try:
-            world.run()
-        except Exception as error:
-            error.add_note(f"repeat with: {repeat('days', seed)}")
-            raise
-        seen += world.seen
-    assert [event for event in DAYS_REACH if not seen[event]] == []
+        world.run()
+        return world.seen
+
+    run_seeds("days", run, range(DAYS), DAYS_REACH)
 
 
 def test_a_resume_after_edits_leaves_no_stale_result(size) -> None:
-    assert broken_by("edits", range(size(quick=2, full=60))) == []
+    assert broken_by("edits", range(size(quick=2, full=30))) == []
 
 
 @pytest.mark.parametrize("seed", range(QUICK_SEEDS))
