@@ -8,10 +8,11 @@ from datetime import datetime, timedelta
 from math import inf, nextafter
 from typing import Any
 
-from analytics.charts.aggregation import HOURS, OTHERS
+from analytics.charts.aggregation import HOURS
 from analytics.charts.colors import ACCENT, translucent
 from analytics.charts.parts import Figure, Json
 from analytics.charts.plot import is_horizontal, scales
+from analytics.charts.spec import OTHERS
 from analytics.reports.document import Chart
 
 Selection = dict[str, Any]

@@ -1,23 +1,18 @@
 """Draws a view of runs for a period: as a chart with the events in it, or as a single number."""
 
-# users' text is quoted
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import timedelta
+from functools import partial
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from analytics.charts.aggregation import (
-    CATEGORIES_MAX,
-    SERIES_MAX,
-    STATISTICS,
-    Aggregator,
-    Rows,
-    RunSql,
-    ViewAggregator,
-)
+from analytics.charts.aggregation import DAYS, FAILED, HOURS, Aggregator, RunSql
+from analytics.charts.colors import ACCENT, STATUS_COLOR
 from analytics.charts.period import Period
+from analytics.charts.spec import ChartSpec, empty_chart
 from analytics.charts.units import format_cell
 from analytics.charts.view_sql import (
     grouping_of,
@@ -26,13 +21,22 @@ from analytics.charts.view_sql import (
     points_sql,
     view_measure,
 )
-from analytics.reports.document import Annotation, Chart, Figure
+from analytics.reports.document import Annotation, Chart, Column, Figure
 from analytics.reports.wording import comparison_note
 from engine.core.clock import SECOND_US
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.run_view import INTERVALS_S, KINDS_OF_SINGLE_RUNS, Measure, RunView, measure_named
+from engine.model.run_view import (
+    GROUPINGS,
+    INTERVALS_S,
+    KINDS_OF_SINGLE_RUNS,
+    RunView,
+    measure_named,
+)
 
+SERIES_MAX: Final = 8
+CATEGORIES_MAX: Final = 24
+"""Groups along an axis can be more numerous than groups that each need a color."""
 ANNOTATIONS_MAX: Final = 60
 CHOSEN_INTERVALS_MAX: Final = 2_200
 _ANNOTATIONS: Final = """
@@ -70,70 +74,97 @@ _INTERVALS: Final = (
 )
 
 
-class ViewChart(NamedTuple):
-    """The chart of a view, the query for its values, and the number of runs in it."""
+class DrawnView(NamedTuple):
+    """The chart or the number of a view, the query for its values, and the number of its runs."""
 
-    chart: Chart
+    content: Chart | Figure
     sql: str
     runs: int
 
 
-class ViewFigure(NamedTuple):
-    """The number of a view, the query for it, and the number of runs in it."""
-
-    figure: Figure
-    sql: str
-    runs: int
-
-
-def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
-    """Draw a view that names its jobs by their IDs. Without runs, the chart has no labels."""
-    measure = view_measure(view)
-    # Groups along an axis can be more numerous than groups that each need a colour.
-    groups_max = CATEGORIES_MAX if view.kind in ("bars", "heatmap") else SERIES_MAX
-    groups_max = view.top or groups_max
-    sql = points_sql(view, period)
-    points = ViewAggregator(run, sql, measure, grouping_of(view), groups_max)
+def compile_view(view: RunView, period: Period) -> tuple[str, ChartSpec]:
+    """Return the query for a view's points, and the specification of its chart."""
+    measure, by = view_measure(view), grouping_of(view)
+    is_bad = measure.is_tally and "is_failure" in measure.sql
+    name = measure.title.lower() if measure.is_tally else measure.statistic
+    name = {"distribution": "runs", "scatter": "fitted line"}.get(view.kind, name)
+    chart_of = partial(
+        ChartSpec,
+        heights=[Column("value", name)],
+        statistic=measure.statistic,
+        by=by,
+        top=view.top or (CATEGORIES_MAX if view.kind in ("bars", "heatmap") else SERIES_MAX),
+        color=STATUS_COLOR[FAILED] if is_bad else ACCENT,
+    )
     start, end = period.position(period.since_us), period.position(period.until_us)
     match view.kind:
         case "series":
-            step_s = chosen_step(view, period)
-            chart = points.series(
-                start, end, mixes_jobs=len(view.jobs) != 1, step_s=step_s, scale=view.scale
+            is_total, mixes_jobs = measure.statistic == "total", len(view.jobs) != 1
+            frame = empty_chart(
+                "bars" if is_total else "line",
+                measure.unit,
+                axis="time",
+                x_range=(start.isoformat(), end.isoformat()),
+                x_title=period.clock.title,
+                step_s=chosen_step(view, period),
+                is_logarithmic=view.scale == "log",
+                marks_only=mixes_jobs,
             )
-            annotations = [*_annotations(run, view, period)]
-            if len(annotations) > ANNOTATIONS_MAX:
-                note = f"{chart.note} Only the latest {ANNOTATIONS_MAX} events are marked."
-                chart = replace(chart, note=note.strip())
-            chart = replace(
-                chart, annotations=(*annotations[:ANNOTATIONS_MAX],), x_title=period.clock.title
-            )
+            has_dots = not (is_total or measure.is_tally)
+            is_auto = mixes_jobs and measure.unit == "ms" and not view.scale
+            spec = chart_of(frame, "period", x="time", has_dots=has_dots, has_auto_scale=is_auto)
         case "bars":
-            chart = points.bars()
+            spec = chart_of(empty_chart("grouped_bars", measure.unit), "groups")
         case "distribution":
-            chart = points.distribution()
+            x = Column("value", "", "count" if view.measure == "attempts" else measure.unit)
+            spec = chart_of(empty_chart("bars", "count"), "histogram", x_column=x)
         case "heatmap":
-            chart = points.heatmap()
+            frame = empty_chart("heatmap", measure.unit, labels=HOURS)
+            groups = DAYS if by == "weekday" else ()
+            spec = chart_of(frame, "labels", x=f"{GROUPINGS['hour']} AS hour", groups=groups)
         case "calendar":
-            chart = points.calendar(start.date(), period.position(period.until_us - 1).date())
+            monday = start.date() - timedelta(start.weekday())
+            days = (period.position(period.until_us - 1).date() - monday).days
+            weeks = tuple(str(monday + timedelta(day)) for day in range(0, days + 1, 7))
+            frame = empty_chart("heatmap", measure.unit, labels=weeks, x_title="Week of")
+            week = "date_trunc('week', local_start)::DATE AS week"
+            spec = chart_of(frame, "labels", x=week, groups=DAYS)
         case "scatter":
-            chart = points.scatter(measure_of(view.against))
+            title, _, unit, *_ = measure_of(view.against)
+            frame = empty_chart("line", measure.unit, axis="number", x_title=title, x_unit=unit)
+            spec = chart_of(frame, "fit", x="against")
+    return points_sql(view, period), spec
+
+
+def view_chart(run: RunSql, view: RunView, period: Period) -> DrawnView:
+    """Draw a view that names its jobs by their IDs. Without runs, the chart has no labels."""
+    points = Aggregator(run, *compile_view(view, period))
+    (chart,), sql = points.draw(), points.sql
+    notes = [chart.note]
+    annotations = [*_annotations(run, view, period)] if view.kind == "series" else []
+    if len(annotations) > ANNOTATIONS_MAX:
+        notes.append(f"Only the latest {ANNOTATIONS_MAX} events are marked.")
     if view.previous and chart.labels:
-        totals = _by_period(Aggregator(run, sql, ["is_previous"]), measure)
-        texts = {is_previous: format_cell(value, measure.unit) for is_previous, value, _ in totals}
+        unit = view_measure(view).unit
+        texts = {is_previous: format_cell(value, unit) for is_previous, value, _ in points.totals()}
         now, before = texts.get(False, "none"), texts.get(True, "none")
-        note = f"Overall: {now}, compared with {before} in the previous period. {chart.note}"
-        chart = replace(chart, note=note.strip())
-    return ViewChart(replace(chart, title=_title(view, measure, chart)), points.sql, points.count)
+        notes.insert(0, f"Overall: {now}, compared with {before} in the previous period.")
+    chart = replace(
+        chart,
+        title=_title(view, chart),
+        note=" ".join(filter(None, notes)),
+        annotations=tuple(annotations[:ANNOTATIONS_MAX]),
+    )
+    return DrawnView(chart, sql, points.count)
 
 
-def view_figure(run: RunSql, view: RunView, period: Period) -> ViewFigure:
+def view_figure(run: RunSql, view: RunView, period: Period) -> DrawnView:
     """Return a view's measure over the whole period, compared with the previous period."""
     measure = view_measure(view)
-    whole = view.model_copy(update={"kind": "series", "by": "", "against": "", "previous": True})
-    points = Aggregator(run, points_sql(whole, period), ["is_previous"])
+    whole = {"kind": "series", "by": "", "against": "", "interval": "", "previous": True}
+    points = Aggregator(run, *compile_view(view.model_copy(update=whole), period))
     nothing = 0 if measure.is_tally and measure.statistic == "total" else None
-    totals = _by_period(points, measure)
+    totals = points.totals()
     values = {is_previous: value for is_previous, value, _ in totals}
     now, before = values.get(False, nothing), values.get(True, nothing)
     figure = Figure(
@@ -142,12 +173,7 @@ def view_figure(run: RunSql, view: RunView, period: Period) -> ViewFigure:
         unit=measure.unit,
         note=comparison_note(now, before, measure.unit),
     )
-    return ViewFigure(figure, points.sql, sum(runs for is_old, _, runs in totals if not is_old))
-
-
-def _by_period(points: Aggregator, measure: Measure) -> Rows:
-    """Return `(is_previous, statistic, runs)` for each period that has runs."""
-    return points.values("", f"{STATISTICS[measure.statistic]} AS value, count(*) AS runs")
+    return DrawnView(figure, points.sql, sum(runs for is_old, _, runs in totals if not is_old))
 
 
 def chosen_step(view: RunView, period: Period) -> int:
@@ -164,7 +190,8 @@ def chosen_step(view: RunView, period: Period) -> int:
     return step_s
 
 
-def _title(view: RunView, measure: Measure, chart: Chart) -> str:
+def _title(view: RunView, chart: Chart) -> str:
+    measure = view_measure(view)
     by, title = grouping_of(view).replace(":", " ", 1), measure.title
     grouped = f", by {by}" if by else ""
     if chart.joins_runs:

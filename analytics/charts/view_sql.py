@@ -134,7 +134,7 @@ def recorded_since(since_us: Instant) -> str:
 
 
 def points_sql(view: RunView, period: Period, *more_columns: str) -> str:
-    """Return the query for the points of a view, with the columns of `ViewAggregator`."""
+    """Return the query for the points of a view, with the columns of `Aggregator`."""
     since_us = period.previous_us if view.previous else period.since_us
     time, is_previous = period.position_sql("completed_at"), "false"
     if view.previous:

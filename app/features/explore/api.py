@@ -11,8 +11,9 @@ from typing import Final
 import msgspec
 from starlette.requests import Request
 
-from analytics.charts.aggregation import Rows, RunSql
+from analytics.charts.aggregation import RunSql
 from analytics.charts.period import Period
+from analytics.charts.spec import Rows
 from analytics.charts.trends import anomaly_trends, job_trends
 from analytics.charts.view_chart import view_chart
 from analytics.charts.view_sql import job_conditions, recorded_since
@@ -60,7 +61,7 @@ async def draw_chart(request: Request) -> Reply[RunChart]:
     first_us = period.previous_us if view.previous else period.since_us
     return answer(
         {
-            "chart": msgspec.to_builtins(drawn.chart),
+            "chart": msgspec.to_builtins(drawn.content),
             "runs": drawn.runs,
             "sql": drawn.sql,
             "since": rfc3339(period.since_us),

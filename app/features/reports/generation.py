@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
@@ -15,11 +15,10 @@ from zoneinfo import ZoneInfo
 
 from msgspec import structs
 
-from analytics.charts.aggregation import RunSql
 from analytics.charts.period import Period
 from analytics.charts.query_chart import query_charts
 from analytics.charts.units import format_cell
-from analytics.charts.view_chart import ViewChart, ViewFigure, view_chart, view_figure
+from analytics.charts.view_chart import DrawnView, view_chart, view_figure
 from analytics.charts.view_sql import title_of
 from analytics.reports.chart_values import chart_table
 from analytics.reports.document import (
@@ -172,9 +171,7 @@ class ReportGenerator:
         if time.monotonic() > self._deadline:
             raise timeout_error(self._seconds_max)
 
-    def _draw[Drawn: (ViewChart, ViewFigure)](
-        self, view: RunView, draw: Callable[[RunSql, RunView, Period], Drawn]
-    ) -> Drawn:
+    def _draw(self, view: RunView, *, is_number: bool) -> DrawnView:
         """Draw a view of the report's rows. Its SQL has the report's filters written into it."""
         self._check_deadline()
         jobs = [self._job_of_view(ref, view.namespace or None) for ref in view.jobs]
@@ -189,7 +186,7 @@ class ReportGenerator:
             is_parallel=True,
         )
         query = partial(self._services.sandbox.query, context=context)
-        drawn = draw(
+        drawn = (view_figure if is_number else view_chart)(
             lambda sql: query(sql, limits.SQL_ROWS.maximum).rows or [],
             view.model_copy(update={"jobs": jobs}),
             period,
@@ -366,16 +363,14 @@ class ReportGenerator:
         title = part.title or title_of(view)
         self.queries.append({"section": title, "title": title, "sql": "", "parameters": {}})
         self._notes = [part.text] if part.text else []
-        drawn = (
-            self._draw(view, view_figure) if part.show == "number" else self._draw(view, view_chart)
-        )
+        drawn = self._draw(view, is_number=part.show == "number")
         self.queries[-1]["sql"] = drawn.sql
         self.has_rows |= bool(drawn.runs)
         tile = structs.replace(tile, view=view.model_dump(exclude_defaults=True), runs=drawn.runs)
         section = Section(title=title, prose=tuple(self._notes), tile=tile)
-        if isinstance(drawn, ViewFigure):
-            return _with_figure(section, drawn.figure)
-        return structs.replace(section, charts=(drawn.chart,))
+        if isinstance(drawn.content, Figure):
+            return _with_figure(section, drawn.content)
+        return structs.replace(section, charts=(drawn.content,))
 
     def _file_section(self, part: ReportPart, pin: PinnedFile, tile: Tile, name: str) -> Section:
         title = part.title or pin.name

@@ -8,7 +8,8 @@ from functools import partial
 import msgspec
 from starlette.requests import Request
 
-from analytics.charts.query_chart import ROWS_MAX, query_charts
+from analytics.charts.aggregation import ROWS_MAX
+from analytics.charts.query_chart import query_charts
 from analytics.reports.query import QueryResult
 from app.api.body import read_model
 from app.api.deps import services_of

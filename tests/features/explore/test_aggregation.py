@@ -5,9 +5,10 @@ import pandas as pd
 import pytest
 from plotly.graph_objects import Figure
 
-from analytics.charts.aggregation import DOT_COLUMNS, DOT_ROWS, OTHERS
+from analytics.charts.aggregation import DOT_COLUMNS, DOT_ROWS
 from analytics.charts.plot import plot
 from analytics.charts.selecting import cell_selection, dot_selection
+from analytics.charts.spec import OTHERS
 from analytics.charts.view_chart import view_chart
 from app.features.explore.schemas import RunSelection
 from app.features.explore.selection import selected_runs
@@ -48,7 +49,7 @@ def generate(history, period, count=3000, jobs=3):
 
 
 def draw(history, period, **view):
-    chart = view_chart(history.run, RunView(**view), period).chart
+    chart = view_chart(history.run, RunView(**view), period).content
     Figure(plot(chart))  # validates it
     return chart
 
@@ -209,4 +210,4 @@ def test_one_run_or_none_can_be_drawn(history, kind, count):
         kind=kind, against="lateness" * (kind == "scatter"), namespace="shop" if count else "o'ther"
     )
     drawn = view_chart(history.run, view, period)
-    assert (drawn.runs, bool(drawn.chart.labels)) == (count, bool(count))
+    assert (drawn.runs, bool(drawn.content.labels)) == (count, bool(count))

@@ -198,7 +198,7 @@ def test_runs_are_grouped_by_an_output_or_input(by, table, rows):
         ChartHistory().fill(executions=runs, **{table: values}),
         RunView(kind="bars", by=by),
     )
-    assert set(view_chart(history.run, view, PERIOD).chart.labels) == {"new", "old", "(none)"}
+    assert set(view_chart(history.run, view, PERIOD).content.labels) == {"new", "old", "(none)"}
     found = selected_runs(history.run, view, PERIOD, RunSelection(groups=["new"]), dict.fromkeys)
     assert found["total"] == 25
     assert not any("a/b" in str(lead) for lead in found["differences"])
@@ -208,7 +208,7 @@ def test_a_sensitive_input_is_no_group():
     runs = load(SINCE)
     sealed = inputs(runs, "token", [{"sealed": "abc"}] * len(runs))
     history = ChartHistory().fill(executions=runs, run_contexts=sealed)
-    chart = view_chart(history.run, RunView(kind="bars", by="input:token"), PERIOD).chart
+    chart = view_chart(history.run, RunView(kind="bars", by="input:token"), PERIOD).content
     assert chart.labels == ("(none)",)
 
 

@@ -21,7 +21,7 @@ def figure_of():
     anomaly = {"id": "fin_1", "job_id": "job-0", "job_name": "job-0", "evidence": "slower"}
     times = {"first_at": pd.Timestamp("2026-09-01"), "last_at": pd.Timestamp("2026-10-30")}
     history = ChartHistory().fill(executions=runs, findings=pd.DataFrame([anomaly | times]))
-    return lambda *jobs: plot(view_chart(history.run, RunView(jobs=[*jobs]), PERIOD).chart)
+    return lambda *jobs: plot(view_chart(history.run, RunView(jobs=[*jobs]), PERIOD).content)
 
 
 def test_an_anomaly_shades_only_the_chart_of_its_job(figure_of):

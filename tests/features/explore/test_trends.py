@@ -78,9 +78,9 @@ def test_anomalies_keep_their_order_and_unknown_ones_are_left_out(run):
 
 
 def test_a_full_chart_takes_a_top_and_a_scale(run):
-    chart = view_chart(run, RunView(by="job", top=2, scale="log"), PERIOD).chart
+    chart = view_chart(run, RunView(by="job", top=2, scale="log"), PERIOD).content
     assert ([*chart.series], chart.is_logarithmic) == (
         ["shop/long", "shop/faster", "(others)"],
         True,
     )
-    assert not view_chart(run, RunView(scale="linear"), PERIOD).chart.is_logarithmic
+    assert not view_chart(run, RunView(scale="linear"), PERIOD).content.is_logarithmic

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from analytics.charts.query_chart import ROWS_MAX
+from analytics.charts.aggregation import ROWS_MAX
 from app.client.errors import ApiError
 from app.features.sql.calls import download_report
 
