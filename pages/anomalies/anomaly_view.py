@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from analytics.charts.clock import chart_clock_for
 from analytics.reports.document import Annotation
 from app.console.widgets.time_range import TimeRange
-from app.console.widgets.view_chart import ChartSpec
+from app.console.widgets.view_chart import PeriodView
 from engine.model.run_view import RunView, measure_named
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ JOBS_MAX: Final = 100
 
 def anomaly_view(
     anomaly: types.Finding, run_times: Sequence[str], now: datetime, zone: str, ended_at: str | None
-) -> tuple[ChartSpec, Annotation]:
+) -> tuple[PeriodView, Annotation]:
     """Return the view of an anomaly and the time around it, and the anomaly's mark in that view.
 
     `run_times` are those of any consecutive runs of the job, which show how often it runs.
@@ -47,7 +47,7 @@ def anomaly_view(
         clock.position(last.isoformat()),
         *_expected(anomaly, view),
     )
-    return ChartSpec(view, TimeRange(start, end, is_live=end == now, zone=zone)), mark
+    return PeriodView(view, TimeRange(start, end, is_live=end == now, zone=zone)), mark
 
 
 def failures_by_hour(job_id: str) -> RunView:

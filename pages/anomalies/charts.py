@@ -9,15 +9,14 @@ import msgspec
 import streamlit as st
 
 from analytics.charts.model_charts import detector_chart
-from analytics.charts.plot import DOTS, plot
+from analytics.charts.plot import DOTS
 from analytics.reports.document import Annotation
 from app.client.errors import ApiError
 from app.console.session import Console, show_error
-from app.console.widgets import descriptions
-from app.console.widgets.explore import clicked_point
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import display_now, plain, status_badge
 from app.console.widgets.time_range import TimeRange
-from app.console.widgets.view_chart import ChartSpec, show_chart, view_chart
+from app.console.widgets.view_chart import PeriodView, show_chart, view_chart
 from engine.model.run_view import RunView, measure_named
 from pages.anomalies.anomaly_view import anomaly_view, failures_by_hour
 
@@ -45,7 +44,7 @@ def scored_runs(
         return None
 
 
-def marked_view(console: Console, anomaly: types.Finding) -> tuple[ChartSpec, Annotation]:
+def marked_view(console: Console, anomaly: types.Finding) -> tuple[PeriodView, Annotation]:
     """Return the view of an anomaly and the time around it, and the anomaly's mark in that view."""
     times, ended_at = [], None
     with suppress(ApiError):  # retention may have deleted the runs
@@ -111,12 +110,11 @@ def _scores(console: Console, data: types.Anomalies, title: str, until: str) -> 
     since, zone = data["runs"][0]["scheduled_time"], console.zone_of(data)
     if data["detector"] == "failing_hour":
         period = TimeRange.parse(since, until, zone=data.get("timezone") or "UTC")
-        view_chart(console, ChartSpec(failures_by_hour(data["job_id"]), period), key="hours")
+        view_chart(console, PeriodView(failures_by_hour(data["job_id"]), period), key="hours")
         return
     st.markdown(f"{'' if until else _badge(data)} :gray[{data['verdict']['words']}]")
     chart, runs = detector_chart(data, title, zone)
-    alt = descriptions.report_chart(msgspec.to_builtins(chart))
-    point = clicked_point(plot(chart, 320), key=f"scores_{data['job_id']}_{title}", alt=alt)
+    point = draw_chart(chart, key=f"scores_{data['job_id']}_{title}", height=320, is_clickable=True)
     layer, index, position = point.get("customdata") or ("", 0, 0)
     if layer == DOTS:
         console.go("execution", id=runs[index][position]["execution_id"])
@@ -124,7 +122,7 @@ def _scores(console: Console, data: types.Anomalies, title: str, until: str) -> 
     unit = f" · unit: {plain(data['unit'])}" if chart.unit == "exact" else ""
     st.caption(f"Each dot is {dot}. Click it to open the run{unit} · times in {zone}")
     view = RunView(jobs=[data["job_id"]], measure=measure_named(data.get("metric", "")))
-    spec = ChartSpec(view, TimeRange.parse(since, until, zone=zone))
+    spec = PeriodView(view, TimeRange.parse(since, until, zone=zone))
     console.link("Explore these runs", "explore", **spec.params(console))
 
 

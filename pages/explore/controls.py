@@ -12,7 +12,7 @@ from app.client.errors import ApiError
 from app.console.session import SIDEBAR_PARAMS, Console
 from app.console.widgets.format import plain
 from app.console.widgets.time_range import TimeRange
-from app.console.widgets.view_chart import PREFIX, SELECTED, ChartSpec, join_jobs
+from app.console.widgets.view_chart import PREFIX, SELECTED, PeriodView, join_jobs
 from engine.core.english import abridged_list
 from engine.core.ids import is_job_id
 from engine.model.run_view import (
@@ -175,7 +175,7 @@ def _reported_names(
 ) -> Mapping[str, Any]:
     """Return the lists `metrics`, `outputs` and `inputs` of the chosen jobs."""
     try:
-        spec = ChartSpec(RunView.model_construct(**fields), period)
+        spec = PeriodView(RunView.model_construct(**fields), period)
         return {**spec.request(console, "metrics")}
     except ApiError:  # the chart shows the error
         return {}

@@ -19,7 +19,7 @@ from app.console.table import Link
 from app.console.widgets.layout import header, more_menu
 from app.console.widgets.pin import pin_button
 from app.console.widgets.time_range import time_range_control
-from app.console.widgets.view_chart import SELECTED, ZONE, ChartSpec, show_chart
+from app.console.widgets.view_chart import SELECTED, ZONE, PeriodView, show_chart
 from engine.core.errors import InvalidDocument
 from engine.model.run_view import RunView
 from engine.timing.zones import find_zone
@@ -62,7 +62,7 @@ def render(console: Console) -> None:
         sentence = st.container(horizontal=True, vertical_alignment="center", gap="xsmall")
         period = time_range_control(console, "60d", all_time=True, presets=PERIODS)
     console.zone = viewer_zone
-    spec = ChartSpec(RunView.model_construct(**view_controls(console, period, sentence)), period)
+    spec = PeriodView(RunView.model_construct(**view_controls(console, period, sentence)), period)
     try:  # the node validates the view
         if chosen_kind() == SMALL_CHARTS:
             show_job_trends(console, spec, spec.request(console, "trends"))
@@ -77,7 +77,7 @@ def render(console: Console) -> None:
         st.button("Reset view", on_click=show_params, args=({},))
 
 
-def _full_chart(console: Console, spec: ChartSpec, selection: Selection | None) -> types.RunChart:
+def _full_chart(console: Console, spec: PeriodView, selection: Selection | None) -> types.RunChart:
     """Show the view as one chart, and below it the selected runs or the anomalies."""
     drawn: types.RunChart = spec.request(console, "chart")
     selected = selection and spec.request(console, "selection", selection=selection)
@@ -120,7 +120,7 @@ def _anomalies(drawn: types.RunChart) -> None:
         panel(parts.section(title, caption, *lines, more=more), key="explore_anomalies")
 
 
-def _drag_mode(console: Console, spec: ChartSpec, drawn: types.RunChart) -> str:
+def _drag_mode(console: Console, spec: PeriodView, drawn: types.RunChart) -> str:
     """Show what dragging over the chart does, and let the user choose that for a series."""
     if not drawn["chart"]["labels"]:
         st.caption("Choose a longer period or other jobs, or import past runs.")
@@ -134,7 +134,7 @@ def _drag_mode(console: Console, spec: ChartSpec, drawn: types.RunChart) -> str:
     return COMPARE
 
 
-def _actions(console: Console, spec: ChartSpec, sql: str = "") -> None:
+def _actions(console: Console, spec: PeriodView, sql: str = "") -> None:
     """Show the header's actions. Without `sql`, a query is requested when the user wants it."""
 
     def query() -> str:

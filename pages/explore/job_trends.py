@@ -14,7 +14,7 @@ from app.console.session import Console
 from app.console.table import Link
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, offer_history
-from app.console.widgets.view_chart import PREFIX, ChartSpec
+from app.console.widgets.view_chart import PREFIX, PeriodView
 from engine.core.english import counted
 from engine.model.run_view import TOP_MAX
 from pages.explore.controls import SMALL_CHARTS
@@ -33,7 +33,7 @@ PER_ROW: Final = 4
 _NUMBERS: Final = ("no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
 
 
-def show_job_trends(console: Console, spec: ChartSpec, found: types.JobTrends) -> None:
+def show_job_trends(console: Console, spec: PeriodView, found: types.JobTrends) -> None:
     """Show the sentence that sums the jobs up, and their small charts."""
     if found["notice"]:
         st.caption(plain(found["notice"]))

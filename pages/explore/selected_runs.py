@@ -14,14 +14,14 @@ from app.console.table import Column, Link, badge, lines, table, text, when
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
 from app.console.widgets.run_filter import links_row, open_in_sql
-from app.console.widgets.view_chart import ChartSpec
+from app.console.widgets.view_chart import PeriodView
 from pages.explore.controls import show_params
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-def selected_runs(console: Console, spec: ChartSpec, selected: types.SelectedRuns) -> None:
+def selected_runs(console: Console, spec: PeriodView, selected: types.SelectedRuns) -> None:
     """Show the differences beside the list of runs."""
     left, right = st.columns([2, 3])
     with left, section("What is different about these runs?", key="differences"):
@@ -65,7 +65,7 @@ def _differences(selected: types.SelectedRuns) -> None:
         st.markdown("Select at least two runs, and leave some to compare them with.")
 
 
-def _runs(console: Console, spec: ChartSpec, selected: types.SelectedRuns) -> None:
+def _runs(console: Console, spec: PeriodView, selected: types.SelectedRuns) -> None:
     measure = measure_of(spec.view.measure)
     columns: list[Column[types.SelectedRun]] = [
         Column(

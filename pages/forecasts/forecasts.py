@@ -14,6 +14,7 @@ from analytics.charts import figures
 from analytics.charts.model_charts import calibration_chart, forecast_chart, load_chart
 from analytics.charts.units import format_cell
 from app.client.errors import ApiError
+from app.console.chart import plotly_figure
 from app.console.page import Page
 from app.console.panel import panel
 from app.console.panel.parts import answer
@@ -31,7 +32,7 @@ from app.console.table import (
     when,
 )
 from app.console.widgets import descriptions
-from app.console.widgets.explore import draw_chart, explore
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import empty_state, header, more_menu, offer_history, section
 from app.console.widgets.run_filter import RunFilter, run_links
@@ -285,7 +286,7 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
     if forecast["p50"] is None:
         return
     if ends := forecast["ends"]:
-        explore(
+        plotly_figure(
             figures.batch_timeline(ends, console.zone, forecast["by"]),
             key="night",
             alt=descriptions.batch_chart(ends, console.zone),

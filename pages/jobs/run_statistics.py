@@ -12,7 +12,7 @@ from app.console.session import Console
 from app.console.widgets.format import percent
 from app.console.widgets.run_filter import RunFilter, open_in_sql
 from app.console.widgets.time_range import ALL_TIME, time_range_control
-from app.console.widgets.view_chart import ChartSpec, view_chart
+from app.console.widgets.view_chart import PeriodView, view_chart
 from engine.model.run_view import RunView
 from pages.jobs.metric_charts import draw_series, read_series
 
@@ -55,7 +55,7 @@ def run_statistics(console: Console, job: types.Job) -> None:
     period = replace(period, zone=console.zone_of(job))
     for key, fields in VIEWS.items():
         with st.container(key=f"section_{key}", gap="xsmall"):
-            view_chart(console, ChartSpec(RunView(jobs=[job["id"]], **fields), period), key=key)
+            view_chart(console, PeriodView(RunView(jobs=[job["id"]], **fields), period), key=key)
     if stats.get("metrics"):
         draw_series(console, job, read_series(console, job["id"], period))
 

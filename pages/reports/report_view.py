@@ -19,7 +19,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.result_table import format_value, result_table
 from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter
 from app.console.widgets.time_range import TimeRange
-from app.console.widgets.view_chart import ChartSpec, show_chart
+from app.console.widgets.view_chart import PeriodView, show_chart
 from engine.core.ids import qualified_ref
 from engine.model.run_view import RunView
 from pages.reports.arranger import arranger, grip
@@ -90,7 +90,7 @@ class ReportView:
 
     def _tile(self, section: Section, indexes: list[int], position: int) -> None:
         console, tile, key = self._console, section.layout, f"report_chart_{position}"
-        spec = None if tile.view is None else self._chart_spec(section)
+        spec = None if tile.view is None else self._period_view(section)
         first = self._explore_link(section, spec) if spec else self._runs_link()
         entries = [*([] if section.file else [first]), *self._entries(indexes)]
         controls = element(
@@ -115,7 +115,7 @@ class ReportView:
         if gesture := show_chart(console, spec, drawn, key=key, height=tile.height):
             console.go("explore", **gesture.spec.params(console, gesture.selection))
 
-    def _chart_spec(self, section: Section) -> ChartSpec:
+    def _period_view(self, section: Section) -> PeriodView:
         """Return a tile's view within the report's filters. A view can have only one tag."""
         view, job = RunView.model_validate(section.layout.view), self.runs.job
         narrowed = {
@@ -123,7 +123,7 @@ class ReportView:
             "namespace": view.namespace or self._report.filters.get("namespace", ""),
             "tag": view.tag or self.runs.tags.partition(", ")[0],
         }
-        return ChartSpec(view.model_copy(update=narrowed), self.runs.period)
+        return PeriodView(view.model_copy(update=narrowed), self.runs.period)
 
     def _content(self, section: Section, position: int) -> None:
         console, height = self._console, section.layout.height
@@ -132,7 +132,7 @@ class ReportView:
             if len(charts) > 1 or chart.note:
                 st.caption(plain(". ".join(filter(None, (chart.title, chart.note)))))
             key = f"report_chart_{position}_{index}"
-            explore_days(console, msgspec.to_builtins(chart), self.runs, key=key, height=height)
+            explore_days(console, chart, self.runs, key=key, height=height)
         for table in (table for table in section.tables if table.rows):
             if len(section.tables) > 1:
                 st.caption(plain(table.title))
@@ -144,7 +144,7 @@ class ReportView:
         runs = replace(self.runs, status=NOT_SKIPPED)
         return parts.link_button("Show runs", Link("executions", runs.params))
 
-    def _explore_link(self, section: Section, spec: ChartSpec) -> Element:
+    def _explore_link(self, section: Section, spec: PeriodView) -> Element:
         is_exact = not section.layout.runs or self.runs.tags in ("", spec.view.tag)
         label = "Explore" if is_exact else f"Explore all of {spec.view.tag}"
         return parts.link_button(label, Link("explore", spec.params(self._console)))

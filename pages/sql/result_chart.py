@@ -7,15 +7,13 @@ from typing import Any, Final, get_args
 import msgspec
 import streamlit as st
 
-from analytics.charts.plot import plot
 from analytics.charts.query_options import NO_CHART, complete_options, numeric_columns, y_columns
 from analytics.reports.document import Chart
 from analytics.reports.query import QueryResult
 from app.client.errors import ApiError
 from app.client.timeouts import REPORT_TIMEOUT_S
 from app.console.session import Console, show_error
-from app.console.widgets import descriptions
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import plain
 from app.sdk.chronos_client.course import data_of
 from engine.core.errors import InvalidDocument
@@ -118,8 +116,8 @@ def _figures(console: Console, request: dict[str, Any]) -> None:
         return
     for index, panel in enumerate(panels):
         st.caption(plain(panel["title"]))
-        figure = plot(msgspec.convert(panel, Chart), 260 if len(panels) == 1 else 180)
-        explore(figure, key=f"sql_panel_{index}", alt=descriptions.report_chart(panel))
+        height = 260 if len(panels) == 1 else 180
+        draw_chart(msgspec.convert(panel, Chart), key=f"sql_panel_{index}", height=height)
     if not panels:
         st.caption(plain(f"No row has both a finite {body['chart']['x']} and a value to draw."))
     elif note := panels[0].get("note"):

@@ -12,7 +12,7 @@ from app.console.table import Cell, Column, Link, badge, lines, table, text, whe
 from app.console.widgets.format import plain
 from app.console.widgets.layout import header, section
 from app.console.widgets.time_range import time_range_control
-from app.console.widgets.view_chart import ChartSpec, view_chart
+from app.console.widgets.view_chart import PeriodView, view_chart
 from engine.model.run_view import RunView
 from pages.jobs.job_columns import JobList, identify_job
 
@@ -49,7 +49,7 @@ def show_host(console: Console, host: str) -> None:
                         statistic="total",
                         by="job" if measure == "duration" else "",
                     )
-                    view_chart(console, ChartSpec(view, period), key=f"host_{measure}")
+                    view_chart(console, PeriodView(view, period), key=f"host_{measure}")
     jobs = JobList(console, {"host": host})
     table(
         console,

@@ -12,6 +12,7 @@ from typing import Any
 
 from analytics.charts.clock import format_in_zone
 from analytics.charts.units import format_metric
+from analytics.reports.document import Chart
 from app.console.widgets.format import percent
 from engine.core.english import counted
 
@@ -36,25 +37,23 @@ def batch_chart(ends: Sequence[Mapping[str, Any]], zone: str) -> str:
     return f"{counted(len(ends), 'job')} in the batch, with one bar per run; {until}"
 
 
-def report_chart(chart: Mapping[str, Any]) -> str:
+def report_chart(chart: Chart) -> str:
     """Describe a chart in a report, giving the highest and last value of each series."""
-    labels = [label[:19] if chart.get("axis") == "time" else label for label in chart["labels"]]
+    labels = [label[:19] if chart.axis == "time" else label for label in chart.labels]
     parts = []
-    for name, values in chart["series"].items():
+    for name, values in chart.series.items():
         pairs = zip(values, labels, strict=True)
         points = [(value, label) for value, label in pairs if value is not None]
         if points:
             most, peak_label = max(points, key=itemgetter(0))
-            last = _value(points[-1][0], chart["unit"])
-            parts.append(
-                f"{name} at most {_value(most, chart['unit'])} ({peak_label}), latest {last}"
-            )
-    for dots in chart.get("dots", ()):
-        if dots["y"]:
-            highest = _value(max(dots["y"]), chart["unit"])
-            parts.append(f"{dots['name']}: {sum(dots['counts']):,}, at most {highest}")
+            last = _value(points[-1][0], chart.unit)
+            parts.append(f"{name} at most {_value(most, chart.unit)} ({peak_label}), latest {last}")
+    for dots in chart.dots:
+        if dots.y:
+            highest = _value(max(dots.y), chart.unit)
+            parts.append(f"{dots.name}: {sum(dots.counts):,}, at most {highest}")
     extent = f", {labels[0]} to {labels[-1]}" if labels else ""
-    return f"{chart['title']}{extent}: {'; '.join(parts) or 'nothing'}"
+    return f"{chart.title}{extent}: {'; '.join(parts) or 'nothing'}"
 
 
 def _value(value: float, unit: str) -> str:

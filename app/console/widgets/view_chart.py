@@ -46,7 +46,7 @@ _ANNOTATION_PAGES: Final = {
 }
 
 
-class ChartSpec(NamedTuple):
+class PeriodView(NamedTuple):
     """A view of runs with its period, whose zone is that of the chart."""
 
     view: RunView
@@ -88,13 +88,13 @@ def join_jobs(jobs: Sequence[str]) -> str:
 class Gesture(NamedTuple):
     """The user's latest selection in a chart: a shorter period, or some of its runs."""
 
-    spec: ChartSpec
+    spec: PeriodView
     selection: Selection | None = None
 
 
 def view_chart(
     console: Console,
-    spec: ChartSpec,
+    spec: PeriodView,
     *,
     key: str,
     height: int = 260,
@@ -110,7 +110,7 @@ def view_chart(
 
 def show_chart(
     console: Console,
-    spec: ChartSpec,
+    spec: PeriodView,
     drawn: types.RunChart,
     *,
     key: str,
@@ -141,7 +141,7 @@ def show_chart(
     # An event refers to the chart that the user saw, which may differ from this one.
     shown = st.session_state.get(f"_{key}_shown", chart)
     st.session_state[f"_{key}_shown"] = chart
-    alt = descriptions.report_chart(drawn["chart"])
+    alt = descriptions.report_chart(chart)
     event = plotly_figure(figure, key=key, alt=alt, reports=["point", "box"])
     box = event.get("box")
     if box and zooms:
@@ -158,7 +158,7 @@ def show_chart(
 
 
 def _clicked(
-    console: Console, spec: ChartSpec, chart: Chart, layer: str, index: int, position: int
+    console: Console, spec: PeriodView, chart: Chart, layer: str, index: int, position: int
 ) -> Selection | None:
     if layer == ANNOTATIONS:
         page, parameter = _ANNOTATION_PAGES[chart.annotations[index].kind]

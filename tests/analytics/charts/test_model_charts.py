@@ -1,6 +1,5 @@
 """Tests of the charts of forecasts and detectors."""
 
-import msgspec
 import pytest
 
 from analytics.charts.model_charts import calibration_chart, detector_chart, load_chart
@@ -37,7 +36,7 @@ def test_a_forecast_follows_the_history_and_names_its_interval():
 
 
 def test_unusual_runs_are_described_in_their_unit():
-    assert report_chart(msgspec.to_builtins(gaps())).endswith("unusual: 1, at most 9.0 s")
+    assert report_chart(gaps()).endswith("unusual: 1, at most 9.0 s")
 
 
 def test_calibration_has_a_dot_for_each_group():
