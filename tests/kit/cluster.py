@@ -69,13 +69,15 @@ def _reserve_ports() -> tuple[socket.socket, Iterator[int]]:
 def wait_for(condition: Callable[[], Any], seconds: float = PATIENCE_S, what: str = "") -> Any:
     """Poll `condition` and return its first true result. Raises AssertionError after `seconds`.
 
-    Polling slows down as the wait grows, to leave the CPU to whatever is being waited for.
+    Polling slows down as the wait grows, to leave the CPU to whatever is being waited for. It slows
+    down further for a condition that takes long to evaluate.
     """
     start = time.monotonic()
     while (waited := time.monotonic() - start) < seconds:
         if result := condition():
             return result
-        time.sleep(min(0.01 + waited / 10, 0.2))
+        took = time.monotonic() - start - waited
+        time.sleep(min(0.01 + waited / 10, max(0.2, 10 * took), 1.0))
     raise AssertionError(f"not within {seconds} s: {what or condition}")
 
 
