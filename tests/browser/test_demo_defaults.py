@@ -38,11 +38,11 @@ def names_in(part: Locator) -> set[str]:
     return set(re.findall(r"[a-z]+(?:-[a-z]+)+", part.inner_text()))
 
 
-def raise_priority_of_analyses(node: Node) -> None:
+def raise_priority_of_analyses() -> None:
     """Let the node's background processes compete with the tests that run beside this one."""
-    for process in psutil.Process(node.process.pid).children(recursive=True):
+    for process in psutil.Process().children(recursive=True):  # they are not the node's children
         with suppress(psutil.Error, OSError):  # it has ended, or this is not root
-            for thread in process.threads():
+            for thread in process.threads() if process.nice() > 0 else ():
                 os.setpriority(os.PRIO_PROCESS, thread.id, 0)
 
 
@@ -86,7 +86,7 @@ def test_the_default_views_show_what_was_planted(node: Node, console: str, page:
     check_links_of_figures(visitor)
 
     def anomalous_jobs() -> set[str]:
-        raise_priority_of_analyses(node)
+        raise_priority_of_analyses()
         query = {"sql": "SELECT job_name FROM anomalies"}
         return {name for (name,) in node.request("POST", "/api/v1/sql", json=query)["rows"]}
 

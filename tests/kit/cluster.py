@@ -20,11 +20,14 @@ from dataclasses import dataclass, field
 from functools import cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 import httpx
 
 from tests.kit.forks import Forked, Forks
+
+if TYPE_CHECKING:
+    from tests.kit.worker_forks import Relay
 
 SERVE = ("app.cli.serve",)
 FORKABLE = frozenset({*SERVE, "tests.kit.future_node", "tests.cluster.faulty_node"})
@@ -166,6 +169,9 @@ class Node:
     environment: ClassVar[dict[str, str]] = {}
     """Variables added for every node that is forked."""
 
+    worker_relay: ClassVar[Relay | None] = None
+    """Starts the SQL and task workers of forked nodes. With None, they start normally."""
+
     name: str
     data_dir: Path
     http: str
@@ -209,7 +215,8 @@ class Node:
                 and self.source == ROOT
                 and not self.has_own_session
             ):
-                self.process = self.forks.start(module, command, log, **self.environment)
+                relay = self.worker_relay.variables() if self.worker_relay else {}
+                self.process = self.forks.start(module, command, log, **self.environment, **relay)
             else:
                 command = [sys.executable, "-m", module, *command]
                 self.process = subprocess.Popen(

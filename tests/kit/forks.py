@@ -8,6 +8,7 @@ log, signals and exit code. Variables that Python reads as it begins, `PYTHON...
 from __future__ import annotations
 
 import atexit
+import contextlib
 import gc
 import importlib
 import itertools
@@ -92,7 +93,14 @@ class Server:
     def fork(self, module, arguments, streams, environment, new_session) -> int:
         """Start a module, and return its PID. `streams` are the paths of its standard streams."""
         request = {"module": module, "arguments": list(arguments), "streams": streams}
-        return self.ask(request | {"environment": environment, "new_session": new_session})
+        request |= {"environment": environment, "new_session": new_session, "umask": _umask()}
+        pid: int | None = self.ask(request)
+        if pid is None:
+            raise OSError(f"{module} could not be forked with the streams {streams}")
+        return pid
+
+    def wait_for_imports(self) -> None:
+        self.ask({})
 
     def ask(self, request: dict[str, Any]) -> Any:
         stdin, stdout = self._process.stdin, self._process.stdout
@@ -156,12 +164,19 @@ class Forks:
         self._servers = {}
 
 
+def _umask() -> int:
+    """Return this process's umask. `os.umask` would change it for the other threads."""
+    return int(Path("/proc/self/status").read_text().partition("Umask:")[2].split()[0], 8)
+
+
 def _serve() -> dict[str, Any] | None:
     """What a child was asked for, in the child; None in the server, once nobody asks any more."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # whoever asks decides when to end
     for line in sys.stdin:
         asked: dict[str, Any] = json.loads(line)
-        if "ended" in asked:
+        if not asked:
+            answer = None
+        elif "ended" in asked:
             pid, status = os.waitpid(asked["ended"], os.WNOHANG)
             answer = os.waitstatus_to_exitcode(status) if pid else None
         elif (answer := _fork(*asked["streams"])) == 0:
@@ -173,13 +188,19 @@ def _serve() -> dict[str, Any] | None:
     return None
 
 
-def _fork(stdin: str, *outputs: str) -> int:
-    """Fork a child with these standard streams. They are open by the time this returns."""
-    streams = [os.open(stdin, os.O_RDONLY)]
-    streams += [os.open(path, os.O_WRONLY | os.O_APPEND) for path in outputs]
-    pid = os.fork()
+def _fork(*paths: str) -> int | None:
+    """Fork a child with these standard streams. They are open by the time this returns.
+
+    Returns None if one cannot be opened, as when it belongs to a node that was just killed.
+    """
+    streams: list[int] = []
+    pid = None
+    with contextlib.suppress(OSError):
+        for path in paths:
+            streams.append(os.open(path, os.O_WRONLY | os.O_APPEND if streams else os.O_RDONLY))
+        pid = os.fork()
     for number, stream in enumerate(streams):
-        if not pid:
+        if pid == 0:
             os.dup2(stream, number)
         os.close(stream)
     return pid
@@ -189,6 +210,7 @@ def _become(asked: dict[str, Any]) -> None:
     """Run the module as if this process had been started for it."""
     if asked["new_session"]:
         os.setsid()
+    os.umask(asked["umask"])
     os.environ.clear()
     os.environ.update(asked["environment"])
     time.tzset()

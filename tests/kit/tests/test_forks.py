@@ -62,3 +62,10 @@ def test_consecutive_forks_use_different_hash_seeds(forks: Forks, tmp_path: Path
         assert run(forks, log, "print(hash('a'))").wait(60) == 0
     first, second = (log.read_text().splitlines()[0] for log in logs)
     assert first != second
+
+
+def test_a_server_outlives_a_request_with_a_missing_stream(forks: Forks, tmp_path: Path) -> None:
+    server, missing = forks.server(0), str(tmp_path / "missing")
+    with pytest.raises(OSError, match="could not be forked"):
+        server.fork("timeit", [], ["/dev/null", missing, missing], {}, new_session=False)
+    server.wait_for_imports()
