@@ -2,10 +2,11 @@
 
 import os
 import subprocess
-import sys
+from tempfile import NamedTemporaryFile
 
-from tests.kit.cluster import HTTP, ROOT
+from tests.kit.cluster import HTTP, PATIENCE_S, Node
 from tests.kit.features.files import day, job
+from tests.kit.forks import Forked
 
 DAILY = {"schedule": "0 0 * * *", "covers": "previous-day"}
 WRITE_TABLE = 'printf "day,amount\\n$CHRONOS_DATE,100\\n" > "$CHRONOS_FILES/t.csv"'
@@ -43,12 +44,9 @@ def age_results(nodes):
 
 def chronos(*arguments, **variables):
     """Run the server's program to its end."""
-    return subprocess.run(
-        [sys.executable, "-m", "app.cli.serve", *map(str, arguments)],
-        cwd=ROOT,
-        env={**os.environ, **variables},
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    arguments = [*map(str, arguments)]
+    with NamedTemporaryFile("r") as stdout, NamedTemporaryFile("r") as stderr:
+        server, streams = Node.forks.server(0), [os.devnull, stdout.name, stderr.name]
+        pid = server.fork("app.cli.serve", arguments, streams, os.environ | variables, False)
+        code = Forked(server, pid).wait(PATIENCE_S)
+        return subprocess.CompletedProcess(arguments, code, stdout.read(), stderr.read())
