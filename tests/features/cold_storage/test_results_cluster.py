@@ -23,6 +23,8 @@ from tests.kit.servers.seaweedfs import SeaweedS3
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 YEAR = 365
+RECOMPUTED_DAYS = 60
+"""The upstream results of the earliest of these days are only in cold storage."""
 
 
 @pytest.fixture
@@ -77,8 +79,8 @@ def test_nodes_keep_a_tenth_of_a_year_and_seaweedfs_the_rest(tmp_path, seaweedfs
         double = 'grep "$CHRONOS_DATE" "$CHRONOS_UPSTREAM/sales/t.csv" | sed "s/,100/,200/"'
         write = f'(echo day,amount; {double}) > "$CHRONOS_FILES/t.csv"'
         project.apply(job("doubled", write, dependencies=["sales"], schedule=None))
-        fill_days(project, "doubled", YEAR)
-        assert query_total(project.node, "doubled") == 200 * YEAR
+        fill_days(project, "doubled", RECOMPUTED_DAYS)
+        assert query_total(project.node, "doubled") == 200 * RECOMPUTED_DAYS
 
         move_now(project, nodes, depot, 2 * (YEAR // 10))
         seaweedfs.stop(signal.SIGKILL)
