@@ -118,7 +118,7 @@ class Aggregator:
     def _measure_series(self) -> None:
         """Find the range of the values and the size of each series, and limit the groups."""
         spec, key = self._spec, f"series{self._parts}"
-        is_ranked = spec.top and spec.by not in ("", "weekday")
+        is_ranked = spec.top and spec.by
         order = f"ORDER BY {self._statistic} FILTER (NOT is_previous) DESC, series"
         rows = self._select(
             "sum(count(*) FILTER (NOT is_previous)) OVER ()::BIGINT, "

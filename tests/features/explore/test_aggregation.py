@@ -211,3 +211,10 @@ def test_one_run_or_none_can_be_drawn(history, kind, count):
     )
     drawn = view_chart(history.run, view, period)
     assert (drawn.runs, bool(drawn.content.labels)) == (count, bool(count))
+
+
+def test_the_top_weekdays_are_the_highest(history):
+    runs, _ = generate(history, PERIODS[0])
+    highest = runs.groupby(runs.start.dt.day_name()).duration_ms.median().nlargest(3)
+    chart = draw(history, PERIODS[0], kind="bars", by="weekday", top=3)
+    assert {*chart.labels} == {*highest.index, OTHERS}
