@@ -8622,6 +8622,7 @@ class RedactedFolderFile(TypedDict):
 
     job: str
     name: str
+    """The file's path. It is empty if the whole folder cannot be read."""
     unsearchable_because: str
     """Why not all of it can be read. It is empty if the text was found."""
     kept_because: str
