@@ -28,7 +28,7 @@ def add_python_image(podman: Podman) -> None:
 
 
 def _archive() -> Path:
-    apt, archive = require_program("apt-get", "apt"), CACHE / "python-image.tar"
+    apt, archive = require_program("apt-get", "apt"), CACHE / "python-image-compiled.tar"
     if archive.exists():
         return archive
     CACHE.mkdir(parents=True, exist_ok=True)
@@ -47,6 +47,11 @@ def _archive() -> Path:
             files = subprocess.check_output(["dpkg-deb", "--fsys-tarfile", package])
             extract = ["tar", "-x", "--keep-directory-symlink", "-C", str(root)]
             subprocess.run(extract, input=files, check=True)
+        # The packages' scripts would do this. The image's user cannot write bytecode.
+        compile_all = ["/usr/bin/python3", "-m", "compileall", "-qq", "/usr/lib"]
+        subprocess.run(
+            [shutil.which("chroot") or "/usr/sbin/chroot", root, *compile_all], check=True
+        )
         authorities = ssl.get_default_verify_paths().cafile or _AUTHORITIES
         shutil.copyfile(authorities, f"{root}{_AUTHORITIES}")
         subprocess.run(["tar", "-cf", f"{name}/image.tar", "-C", root, "."], check=True)
