@@ -56,7 +56,8 @@ class MemoryCap:
         assert not self.cgroup or "oom_kill 0" in (self.cgroup / "memory.oom_control").read_text()
 
     def _watch(self) -> None:
-        while not self._done.wait(0.1):
+        # A cgroup enforces the limit between the readings, which are expensive.
+        while not self._done.wait(2 if self.cgroup else 0.1):
             # Reading the PSS walks every page. The RSS is a counter, and is never smaller.
             if (pid := self.node.pid) and _tree_bytes(pid, "status", "RssAnon") > self.peak:
                 # A fork or an exit during one reading counts shared pages twice.
