@@ -15,7 +15,7 @@ from functools import partial
 import duckdb
 import structlog
 
-from app.node.peers import PEER_HEADER, peer_client_options
+from app.node.peers import PEER_HEADER, check_listener, peer_client_options
 from engine.core.errors import CorruptData
 from engine.core.lazy_imports import httpx
 from engine.core.supervisor import supervised_thread
@@ -151,6 +151,7 @@ class HistoryFeed:
 
     def _request_range(self, url: str) -> httpx.Response:
         """Request history rows from a peer, trying each token until one is accepted."""
+        check_listener(url)
         for token in self._tokens:
             response = httpx.get(
                 f"{url}/internal/history",

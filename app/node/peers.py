@@ -11,9 +11,11 @@ import ssl
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 from engine.core.certificates import TlsFiles, accepts_own_certificate, pinned_client_context
 from engine.core.lazy_imports import httpx
+from engine.core.system.socket_owner import listener_uid
 from engine.state.messages.cluster import NodeRegistered
 
 PEER_HEADER: Final = "X-Chronos-Peer"
@@ -23,10 +25,26 @@ _TRUST_NOTHING: Final = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
 class NodeUrl(str):
-    """The base URL of a node's REST API, with the TLS context that verifies that node."""
+    """The base URL of a node's REST API, with what identifies that node.
 
-    __slots__ = ("tls",)
+    Attributes:
+        tls: the context that verifies its certificate.
+        uids: the local users who may run it, or None if the user does not matter.
+    """
+
+    __slots__ = ("tls", "uids")
     tls: ssl.SSLContext
+    uids: frozenset[int] | None
+
+
+def check_listener(url: str) -> None:
+    """Raise `httpx.ConnectError` if another local user has taken the port of a stopped node."""
+    if isinstance(url, NodeUrl) and url.uids is not None:
+        address = urlsplit(url)
+        host = "127.0.0.1" if address.hostname == "localhost" else address.hostname
+        uid = listener_uid(host or "", address.port or 0)
+        if uid is not None and uid not in url.uids:
+            raise httpx.ConnectError(f"{url} belongs to another user (uid {uid})")
 
 
 def peer_client_options(url: str) -> dict[str, Any]:
@@ -47,6 +65,7 @@ async def request_peer(
     """
     if not tokens:
         raise httpx.RequestError("this node has no peer token, because it has no peers")
+    check_listener(url)
     async with httpx.AsyncClient(timeout=timeout_s, **peer_client_options(url)) as client:
         for token in tokens:
             headers = {PEER_HEADER: token}
@@ -61,6 +80,7 @@ async def stream_from_peer(
     url: str, tokens: Sequence[str], path: str, *, timeout_s: float
 ) -> AsyncIterator[httpx.Response]:
     """Like `request_peer` with GET, but provide the response before its body has been read."""
+    check_listener(url)
     async with httpx.AsyncClient(timeout=timeout_s, **peer_client_options(url)) as client:
         for token in tokens:
             async with client.stream("GET", url + path, headers={PEER_HEADER: token}) as response:
@@ -78,6 +98,7 @@ class Peers:
         own_address: this node's Raft address.
         files: the TLS files of this node's listener, used as a client certificate if a peer wants
             one.
+        uids: the local users who may run a peer, or None for any.
     """
 
     def __init__(
@@ -85,7 +106,9 @@ class Peers:
         nodes: Callable[[], Iterable[NodeRegistered]],
         own_address: str,
         files: TlsFiles | None = None,
+        uids: frozenset[int] | None = None,
     ):
+        self._uids = uids
         self._nodes = nodes
         self._own_address = own_address
         self._files = files if files is not None and accepts_own_certificate(files) else None
@@ -102,14 +125,17 @@ class Peers:
 
     def url(self, node: NodeRegistered) -> str:
         """Return the base URL of a node's REST API."""
-        if not node.certificate:
-            return f"http://{node.http_address}"
-        url = NodeUrl(f"https://{node.http_address}")
-        url.tls = self._tls_contexts.get(node.certificate) or pinned_client_context(
-            node.certificate, self._files
-        )
-        self._tls_contexts[node.certificate] = url.tls
+        url = NodeUrl(f"{'https' if node.certificate else 'http'}://{node.http_address}")
+        url.tls, url.uids = self._tls_context(node.certificate), self._uids
         return url
+
+    def _tls_context(self, certificate: str) -> ssl.SSLContext:
+        if not certificate:
+            return _TRUST_NOTHING
+        context = self._tls_contexts.get(certificate)
+        context = context or pinned_client_context(certificate, self._files)
+        self._tls_contexts[certificate] = context
+        return context
 
     def renew(self) -> None:
         """Drop the cached TLS contexts, so that this node presents its current certificate."""

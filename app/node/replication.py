@@ -115,7 +115,8 @@ class Replication:
         self.export_dir = cluster.data_dir / "export"
         self.clock = ClusterTime(clock, raft.address, others)
 
-        self.peers = Peers(self._nodes, raft.address, config.server.http.tls.files)
+        peer_uids = raft_config(config).peer_uids
+        self.peers = Peers(self._nodes, raft.address, config.server.http.tls.files, peer_uids)
         self.history = History(
             cluster.data_dir,
             node=self.id,

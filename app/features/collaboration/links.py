@@ -16,8 +16,9 @@ from websockets.exceptions import ConnectionClosed, WebSocketException
 
 from app.api.websocket_limits import FRAME_MAX
 from app.features.collaboration.wire import InvalidFrame
-from app.node.peers import PEER_HEADER, peer_client_options
+from app.node.peers import PEER_HEADER, check_listener, peer_client_options
 from engine.core.errors import ChronosError
+from engine.core.lazy_imports import httpx
 
 RECONNECT_DELAY_S: Final = 1.0
 RECONNECT_DELAY_S_MAX: Final = 30.0
@@ -56,6 +57,7 @@ async def stay_connected(
     pause_s = RECONNECT_DELAY_S
     while True:
         try:
+            check_listener(url)
             async with connect(
                 url.replace("http", "ws", 1) + path,
                 additional_headers={PEER_HEADER: tokens[0]},
@@ -65,7 +67,7 @@ async def stay_connected(
             ) as socket:
                 pause_s = RECONNECT_DELAY_S
                 await serve(NodeConnection(socket))
-        except (OSError, WebSocketException, InvalidFrame) as error:
+        except (OSError, httpx.ConnectError, WebSocketException, InvalidFrame) as error:
             log.debug("cannot connect to a room on another node", url=str(url), error=str(error))
         except ChronosError as error:
             log.warning("cannot connect to a room on another node", url=str(url), error=str(error))

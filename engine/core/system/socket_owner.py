@@ -66,6 +66,16 @@ def peer_uid(connection: socket.socket) -> int | None:
     return entry.uid
 
 
+def listener_uid(host: str, port: int) -> int | None:
+    """Return the uid that listens at an IP address of this machine, or None if it is unknown."""
+    try:
+        listener = _endpoint(host, port)
+    except ValueError:
+        return None
+    entry = _query_netlink(listener, listener._replace(port=0))
+    return entry.uid if entry and entry.state == _TCP_LISTEN else None
+
+
 def _endpoint(host: str, port: int) -> _Endpoint:
     address = ipaddress.ip_address(host)
     return _Endpoint((getattr(address, "ipv4_mapped", None) or address).packed, port)
