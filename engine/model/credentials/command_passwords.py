@@ -38,7 +38,8 @@ _ARGUMENTS: Final = (
 _PROGRAM_START: Final = r"""(?:(?<![^\s;|&("'`])|(?<=bin/))"""
 _NAME_AS_ARGUMENT: Final = re.compile(
     r"""(?<![^\s;|&("'`])(?!(?<=sudo )-[EHin]\s)"""
-    r"(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir|find|(?:docker|podman|compose) exec)"
+    r"(?:--?[A-Za-z][A-Za-z-]*+|ssh|mkdir|find|systemctl [a-z-]++"
+    r"|(?:docker|podman|compose) exec)"
     rf"{_BLANK}(mysql|mariadb|mongo|zip|rar|7z)(?=\s)"
 )
 """Matches a name that here is a user's, a host's or a format's, as in `sudo -u mysql`."""
@@ -87,6 +88,9 @@ _ASKS_FOR_PASSWORD: Final = re.compile(rf"\b(?:psql|pg_\w+|{_MYSQL})\b[^\n;|&]*$
 """Matches the programs whose `--password` takes no separate value."""
 _SEARCHES: Final = re.compile(r"\b[efz]?grep\s[^\n;|&`)]*$")
 """Matches the programs whose arguments are patterns."""
+_SQL_CLAUSE: Final = re.compile(r"""(?i)\b(?:update\s+\S+\s+set|where)\s[^\n;|&"']*$""")
+"""Matches the start of an SQL statement, in which `password=` names a column."""
+_DOCUMENT_KEY: Final = re.compile(r"(?i)(?:sheet|workbook|doc|document|folder|partition)[-_]?key$")
 _PASSWORD_NAME: Final = re.compile(r"(?i)(?:password|passwd|passphrase|_pwd|_pass)$")
 _ABBREVIATION: Final = re.compile(r"(.*?) ?(?:pass|pwd|pw)")
 """Matches a name that may abbreviate "password". What precedes the abbreviation decides."""
@@ -101,7 +105,7 @@ _OTHER_MEANING: Final = re.compile(
 _LETTERS_AND_DIGITS: Final = re.compile(r"(?=.*\d)(?=.*[A-Za-z])[^./]{6,}")
 _SWITCH: Final = re.compile(
     r"(?i)(?:no|ask|prompt|with|without|skip|use|require|show|reset|rotate|check|update|change"
-    r"|send|generate|force|expire|allow|enable|disable|hide|print|verify)[-_]"
+    r"|send|generate|force|expire|allow|enabled?|disabled?|expired|hide|print|verify)[-_]"
 )
 """Matches a name that says what to do about a password, such as `--reset-password`."""
 _WHICH_PASS: Final = re.compile(
@@ -116,10 +120,12 @@ _EXPRESSION: Final = r"[A-Za-z_.]++(?![^\s,;)])"
 """Matches what a script may assign to a lowercase name, as in `password=args.password`."""
 _NOT_A_PASSWORD: Final = re.compile(
     r"\W*|<.*|~?\.{0,2}/.*|%\w|\{.*|.*\$\{.*|.*\.(?:txt|json|pem|key|env|ya?ml|conf|gpg)"
-    r"|(?:\w+://|env:|file:|fd:|pass:).*|stdin|\d+:\d+",
+    r"|(?:\w+://|env:|file:|fd:|pass:).*|stdin|\d+:\d+"
+    r"|[Xx]|x-oauth-basic|api_token|anonymous|[\w.]+@[a-z]+\.(?:com|org|net)",
     re.DOTALL,
 )
-"""Matches paths, placeholders, port mappings and references to a password."""
+"""Matches paths, placeholders, port mappings, references to a password, and what services take
+in its place beside a token or for an anonymous login."""
 _PLACEHOLDER: Final = re.compile(r"\$(?:[({].*|\w+[$/].*|[A-Z0-9_]+\b.*|[A-Za-z_]+)", re.DOTALL)
 """Matches a hash such as `$6$salt$...`, and the variables that a program may expand by itself."""
 _UNLIKE_AN_OPTION: Final = re.compile(r"-(?=.*\d)(?=.*[a-z])(?=.*[A-Z])[^\s$=/-]{6,}")
@@ -321,6 +327,8 @@ def _is_named_password(match: re.Match[str]) -> bool:
     separator = match.string[match.end("name")]
     before = match.string[max(0, match.start() - 300) : match.start()]
     if _SEARCHES.search(before) or (separator.isspace() and _ASKS_FOR_PASSWORD.search(before)):
+        return False
+    if _SQL_CLAUSE.search(before) or _DOCUMENT_KEY.search(name):
         return False
     if separator == ":":  # it may be a message, such as "Password: wrong"
         return _is_key(name, value)

@@ -106,7 +106,7 @@ def test_an_ordinary_command_has_no_password(command):
     "form", ["DBPASS=# dump", "zip -P # a.zip a", """curl -d '{"password":"#"}'""", "a --db-pw #"]
 )
 def test_a_clear_name_makes_any_word_a_password(form):
-    assert hide_passwords(form.replace("#", "x")) == form.replace("#", "***")
+    assert hide_passwords(form.replace("#", "a")) == form.replace("#", "***")
 
 
 @pytest.mark.parametrize(
