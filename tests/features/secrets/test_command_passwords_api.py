@@ -107,6 +107,13 @@ async def test_importing_again_applies_a_new_password(api_node, client):
     assert job.spec.target.options["run"] == LINE
 
 
+async def test_an_exported_crontab_names_the_missing_password(client, monkeypatch):
+    await store_as_before(client, monkeypatch, TARGETS["short"])
+    exported = (await client.get("/api/v1/exports/crontab")).text
+    assert HIDDEN_LINE in exported
+    assert "write the password in place of ***" in exported
+
+
 async def test_a_copy_never_runs_with_asterisks(client):
     response = await client.post("/api/v1/jobs", json=JOB | {"command": HIDDEN_LINE})
     assert "none is stored" in response.text

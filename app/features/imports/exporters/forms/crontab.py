@@ -18,7 +18,7 @@ from app.features.imports.exporters.exporter import (
 from app.features.imports.exporters.times import cron_schedule_for
 from engine.core.clock import SystemClock
 from engine.model.credentials.references import REFERENCE, unescape
-from engine.model.jobs.hidden_commands import hidden_options
+from engine.model.jobs.hidden_commands import command_passwords, hidden_options
 from engine.model.jobs.job import Job
 from engine.model.targets import options_document
 from engine.model.targets.container import arguments_of
@@ -83,6 +83,8 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
         for name, value in env.items()
         if REFERENCE.search(str(value))
     )
+    if command_passwords(job.spec):
+        notes += ("write the password in place of ***",)
     plain = {name: value for name, value in env.items() if not REFERENCE.search(str(value))}
     if target.protocol == "container":
         return "root", _docker(options, plain), notes
