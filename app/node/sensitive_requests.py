@@ -14,7 +14,7 @@ from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
-from engine.model.jobs.hidden_commands import commands_of, confidential_passwords
+from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
 from engine.model.jobs.job import Job
 from engine.model.jobs.success_condition import FALSE_CONDITION
 from engine.model.runs.attempt_trace import with_replaced_error
@@ -48,7 +48,7 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
         change, texts = opened_change(change, view.sealer(job.id))
     job = job_with_change(job, change)
     # An adopted or stored command may have passwords, which it can print, as with `set -x`.
-    passwords = confidential_passwords(commands_of(job.spec.target).values())
+    passwords = sensitive_texts(commands_of(job.spec.target).values())
     sensitive = (*passwords, *texts)[:SEARCHED_MAX]
     return Request(
         execution=run,

@@ -51,6 +51,11 @@ OUTPUT_COLUMNS: Final[dict[Table, tuple[str, tuple[str, ...]]]] = {
     schema.UNDELIVERED: (_EVENT_RUN, ("event",)),
 }
 """For each table, the SQL for a row's run, and the columns that can hold the output of runs."""
+_WITHHOLD: Final = f"""
+UPDATE run_files SET problem = withheld.reason
+FROM (SELECT unnest($digests) AS digest, unnest($reasons) AS reason) AS withheld
+WHERE run_files.digest = withheld.digest AND problem IS NULL AND execution_id IN {_CHOSEN}
+"""  # noqa: S608  # constants
 _OUTPUT_FIELDS: Final = OUTPUT | CAUSES | {"reason"}
 
 
@@ -133,6 +138,8 @@ def _in_value(value: Any, field: str, replacer: Replacer) -> Any:
 
 def redact_history(history: History, redaction: Redaction, replacer: Replacer) -> None:
     """Apply a redaction to this node's tables. If they need no change, it only reads them."""
+    if redaction.withheld:
+        _withhold_files(history, redaction)
     with history.cursor() as db:
         _choose(db, [*redaction.runs])
         tables = [
@@ -144,6 +151,15 @@ def redact_history(history: History, redaction: Redaction, replacer: Replacer) -
         for table in tables:
             for day in redact_rows(db, table, table.name, redaction, replacer):
                 mark_for_rewrite(db, table.name, day)
+
+
+def _withhold_files(history: History, redaction: Redaction) -> None:
+    """Give files the problem that readers get instead. Their hashes stay, so they stay stored."""
+    with history.exclusive_transaction() as db:
+        _choose(db, [*redaction.runs])
+        reasons = {"digests": [*redaction.withheld], "reasons": [*redaction.withheld.values()]}
+        if db.execute(_WITHHOLD, reasons).fetchall() != [(0,)]:
+            mark_for_rewrite(db, schema.RUN_FILES.name)
 
 
 def redact_rows(

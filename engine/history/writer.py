@@ -19,6 +19,7 @@ import duckdb
 from engine.core.clock import DAY_US, Clock, to_datetime
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
+from engine.history.migrations.passwords import hide_received_passwords
 from engine.history.storage import rows as rowing
 from engine.history.storage import transfer
 from engine.history.storage.amend import amend_after_time_reset
@@ -291,6 +292,9 @@ class HistoryWriter:
             upto, batches = transfer.unpack(data, self.progress.watermark)
             if upto > self.progress.watermark:
                 self.imports += 1
+                if (versions := batches.get("job_versions")) is not None:
+                    with self._connection.new_cursor() as cursor:
+                        batches["job_versions"] = hide_received_passwords(cursor, versions)
                 self._commit(batches, upto)
             self._queue.record_written(self.progress.watermark)
 

@@ -125,6 +125,8 @@ def printed_password(scene):
     finally:
         process.stop()
 
+    scene.call("PATCH", "jobs/default/dump", {"command": command | {"run": "true"}})
+
     def shown_by(node):
         paths = (f"executions/{run}", f"executions/{run}/logs")
         return str([node.request("GET", f"/api/v1/{path}") for path in paths])

@@ -39,6 +39,7 @@ EXEMPT = {
     "audit": "its signed hash tree would show a removed record as tampering",
     "audit_blocks": "the hash tree of the audit",
     "migrations": "a row per schema version",
+    "former_passwords": "emptied once after an upgrade",
     "applied": "a single row",
     "derived": "a row per derived table and per day in cold storage",
     **dict.fromkeys(

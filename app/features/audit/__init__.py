@@ -18,6 +18,7 @@ FEATURE = Feature(
         Service(
             "earlier-passwords",
             "earlier_passwords:EarlierPasswordRedactor",
+            on="every node",
             when=lambda node: bool(node.view.unredacted_until_us),
             may_return=True,
         ),

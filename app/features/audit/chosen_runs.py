@@ -112,13 +112,14 @@ class SearchResult:
     """The runs that match, held or not, and those that cannot be searched until they have ended.
 
     `incidents` has the IDs of the incidents that quote each matching run, and `jobs` the jobs of
-    all chosen runs that have ended.
+    all chosen runs that have ended. `spared_files` has the runs whose files were not searched.
     """
 
     matches: list[Match] = field(default_factory=list)
     unfinished: list[ChosenRun] = field(default_factory=list)
     incidents: dict[ExecutionId, list[str]] = field(default_factory=dict)
     jobs: dict[JobId, ChosenJob] = field(default_factory=dict)
+    spared_files: list[tuple[ChosenRun, set[ContentId]]] = field(default_factory=list)
 
 
 def search(
@@ -155,12 +156,14 @@ def search(
         changed = 0
         db.execute(_CHOSEN)
         while rows := db.fetchmany(PAGE_ROWS):
-            files = {} if replacer.spares_files else files_by_run(node, [row[0] for row in rows])
+            files = files_by_run(node, [row[0] for row in rows])
             for run in map(ChosenRun._make, rows):
                 if run.id in steps:
                     result.unfinished.append(run)
                     continue
                 match = Match(run, examples.get(run.id, ""), 0, len(run.logged))
+                if replacer.spares_files and run.id in files:
+                    result.spared_files.append((run, {*files.pop(run.id)}))
                 if node.clock.monotonic_us() < deadline_us:
                     match = _search_logs(node, run, replacer, match.example)
                     match = _search_files(node, match, files.get(run.id, {}), replacer, unpacker)

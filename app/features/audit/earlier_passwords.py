@@ -1,6 +1,7 @@
 """Redacts the passwords of commands from the runs that an earlier release recorded.
 
-Today's runs redact those themselves. Nobody has asked for this, so it deletes no file.
+Today's runs redact those themselves. Nobody has asked for this, so a file with a password is
+withheld from readers instead of being deleted.
 """
 
 from __future__ import annotations
@@ -8,27 +9,24 @@ from __future__ import annotations
 import asyncio
 import json
 from collections import defaultdict
+from collections.abc import Collection
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
 
-import msgspec
-
 from app.features.audit.chosen_runs import Selection, search
 from app.features.audit.redaction_proposer import RedactionProposer
-from app.features.logs.redaction import CommandPasswords, replacer_of
+from app.features.files.references import require_history
+from app.features.logs.redaction import replacer_of
 from app.node.context import NodeContext
-from engine.core.errors import NotReady
 from engine.core.ids import Instant, JobId
+from engine.dispatch.secrets.file_search import FileSearch
+from engine.files.store import ContentId
 from engine.history.readable import fetch_all
-from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.hidden_commands import commands_of, confidential_passwords, password_names
+from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
 from engine.state.messages.audit import FinishPasswordRedaction
 
 HELD_RETRY_S: Final = 86_400.0
-HISTORY_WAIT_S: Final = 60.0
-_VERSIONS: Final = """
-SELECT DISTINCT job_id, namespace, config FROM job_versions WHERE contains(config::VARCHAR, ?)
-"""
 
 
 @dataclass
@@ -36,14 +34,16 @@ class _Exposure:
     """The jobs of one namespace that have had a password in a command, and what to search for."""
 
     jobs: set[JobId] = field(default_factory=set)
-    passwords: CommandPasswords = field(default_factory=CommandPasswords)
+    texts: set[str] = field(default_factory=set)
 
 
 class EarlierPasswordRedactor:
-    """A leader task that runs once after an upgrade. A new leader starts it over."""
+    """Runs once after an upgrade, on each node, since each has its own former passwords."""
 
     def __init__(self, node: NodeContext):
         self._node = node
+        self._until_us: Instant = node.view.unredacted_until_us
+        """The state forgets this time when the first node has finished."""
 
     async def run(self) -> None:
         while not await self.redact():  # noqa: ASYNC110  # no event reports a lifted hold
@@ -52,39 +52,56 @@ class EarlierPasswordRedactor:
     async def redact(self) -> bool:
         """Redact the runs that are not under a legal hold, and return whether that was all."""
         node = self._node
-        until_us = node.view.unredacted_until_us
+        await node.store.ready()
         exposures = await asyncio.to_thread(self._find_exposures)
-        held_runs = [await self._redact_namespace(each, until_us) for each in exposures]
+        held_runs = [await self._redact_namespace(exposure) for exposure in exposures]
         if any(held_runs):
             return False
         await node.store.propose(FinishPasswordRedaction(), actor=node.id)
+        await asyncio.to_thread(fetch_all, node.history, "DELETE FROM former_passwords")
         return True
 
     def _find_exposures(self) -> list[_Exposure]:
-        view, history = self._node.view, self._node.history
-        if not history.wait_for(view.applied_index, HISTORY_WAIT_S):
-            raise NotReady("the history has not caught up, so earlier runs are redacted later")
+        require_history(self._node)
+        found = fetch_all(self._node.history, "SELECT DISTINCT * FROM former_passwords")
+        for job in self._node.view.jobs():  # it may have been saved during a rolling upgrade
+            texts = sensitive_texts(commands_of(job.spec.target).values())
+            found += [(job.id, job.namespace, text) for text in texts]
         by_namespace = defaultdict[str, _Exposure](_Exposure)
-        for job in view.jobs():
-            if values := confidential_passwords(commands_of(job.spec.target).values()):
-                by_namespace[job.namespace].jobs.add(job.id)
-                by_namespace[job.namespace].passwords.values.update(values)
-        for job_id, namespace, config in fetch_all(history, _VERSIONS, [HIDDEN]):
-            if names := password_names(json.loads(config)):
-                by_namespace[namespace].jobs.add(job_id)
-                by_namespace[namespace].passwords.names.update(names)
+        for job_id, namespace, text in found:
+            by_namespace[namespace].jobs.add(job_id)
+            by_namespace[namespace].texts.add(text)
         return [*by_namespace.values()]
 
-    async def _redact_namespace(self, exposure: _Exposure, until_us: Instant) -> int:
-        """Redact the runs that started until some time, and return how many of them are held."""
+    async def _redact_namespace(self, exposure: _Exposure) -> int:
+        """Redact the runs from before the upgrade, and return how many of them are held."""
         node = self._node
         proposer = RedactionProposer(node, node.id)
-        text = msgspec.json.encode(exposure.passwords).decode()
-        selection = Selection([], sorted(exposure.jobs), [], 0, until_us + 1)
+        text = json.dumps(sorted(exposure.texts))
+        selection = Selection([], sorted(exposure.jobs), [], 0, self._until_us + 1)
         replacer = replacer_of(text, is_automatic=True)
         found = await asyncio.to_thread(search, node, selection, replacer, is_limited=False)
-        # A run that is still open is redacted when it ends.
-        runs = [*(match.run for match in found.matches), *found.unfinished]
-        unheld = [run for run in runs if not run.is_held]
-        await proposer.propose(text, unheld, found.incidents, is_automatic=True)
+        contents = {content for _, files in found.spared_files for content in files}
+        withheld = await asyncio.to_thread(self._files_with, exposure.texts, contents)
+
+        runs = {match.run.id: match.run for match in found.matches}
+        runs |= {run.id: run for run in found.unfinished}  # it is redacted when it ends
+        runs |= {run.id: run for run, files in found.spared_files if withheld & files}
+        unheld = [run for run in runs.values() if not run.is_held]
+        reasons = {content.digest: self._reason(content) for content in withheld}
+        await proposer.propose(text, unheld, found.incidents, is_automatic=True, withheld=reasons)
         return len(runs) - len(unheld)
+
+    def _files_with(self, texts: Collection[str], contents: set[ContentId]) -> set[ContentId]:
+        node, file_search, found = self._node, FileSearch(texts), set()
+        for content in contents:
+            node.hooks.fetch_content(content)
+            path = node.dispatch.contents.path(content)
+            with suppress(FileNotFoundError), path.open("rb") as file:
+                if file_search.is_in_file(file):
+                    found.add(content)
+        return found
+
+    def _reason(self, content: ContentId) -> str:
+        path = self._node.dispatch.contents.path(content).relative_to(self._node.data_dir)
+        return f"it has its command's password (a node's data directory still has it as {path})"

@@ -37,6 +37,7 @@ class RedactionProposer:
         *,
         pseudonym: str = "",
         is_automatic: bool = False,
+        withheld: dict[str, str] | None = None,
     ) -> None:
         """Have all nodes replace the text of a `Redaction` in some runs, in batches."""
         node, size = self._node, int(limits.REDACTED_RUNS.maximum)
@@ -50,6 +51,7 @@ class RedactionProposer:
                 sealed=node.keyring.seal(text, LABEL),
                 pseudonym=pseudonym,
                 is_automatic=is_automatic,
+                withheld=withheld or {},
             )
             quotations = await run_in_threadpool(
                 node.view.find_quotations,

@@ -16,8 +16,6 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
-import msgspec
-
 from app.features.logs.redacted_files import delete_files_with
 from app.node.context import NodeContext
 from app.node.disk_space import is_open_log
@@ -31,7 +29,6 @@ from engine.files.store import ContentId
 from engine.history.run_output import redact_history
 from engine.logs.rewriting import redact_stored_log
 from engine.logs.store import LogId
-from engine.model.credentials.command_passwords import passwords_in_command
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.erasure import name_replacer
 from engine.model.runs.redaction import Redaction, Replacer
@@ -47,20 +44,6 @@ PAGE_LOGS: Final = 50
 HISTORY_WAIT_S: Final = 30.0
 _CUT: Final = re.compile(r"…|\n\[ *\d+ characters left out\]\n")
 """Matches the cut in a shortened cause or excerpt, which may be in the middle of a secret."""
-_LINE: Final = re.compile(r"[^\r\n]{1,4096}")
-
-
-class CommandPasswords(msgspec.Struct):
-    """The text of an automatic redaction.
-
-    Attributes:
-        values: the passwords of present commands, which are found anywhere.
-        names: what any version has given a password to, such as `PGPASSWORD`. The history does not
-            have a former password, so that is found only where it is printed as it was written.
-    """
-
-    values: set[str] = set()
-    names: set[str] = set()
 
 
 def replacer_of(text: str, pseudonym: str = "", *, is_automatic: bool = False) -> Replacer:
@@ -68,9 +51,8 @@ def replacer_of(text: str, pseudonym: str = "", *, is_automatic: bool = False) -
     if pseudonym:
         return name_replacer(json.loads(text), pseudonym)
     if is_automatic:
-        passwords = msgspec.json.decode(text, type=CommandPasswords)
-        find = partial(_find_passwords, SecretMatcher(passwords.values), passwords.names)
-        return Replacer(find, HIDDEN, spares_files=True)
+        matcher = SecretMatcher(json.loads(text))
+        return Replacer(partial(_find_secret, matcher), HIDDEN, spares_files=True)
     matcher = SecretMatcher([text, *passwords_in(text)])
     return Replacer(partial(_find_secret, matcher), HIDDEN, deletes_unsearchable=True)
 
@@ -82,18 +64,6 @@ def _find_secret(matcher: SecretMatcher, text: str) -> tuple[Span, ...]:
             found = matcher.find(text[start:end], is_start=start > 0, is_end=following > 0)
             spans += [(start + first, start + last) for first, last in found]
             start = following
-    return merge_spans(spans)
-
-
-def _find_passwords(matcher: SecretMatcher, names: set[str], text: str) -> tuple[Span, ...]:
-    spans = [*_find_secret(matcher, text)]
-    for line in _LINE.finditer(text):
-        if any(name in line[0] for name in names):
-            spans += [
-                (line.start() + password.start, line.start() + password.end)
-                for password in passwords_in_command(line[0])
-                if password.name in names and password.value != HIDDEN
-            ]
     return merge_spans(spans)
 
 

@@ -1,6 +1,11 @@
-"""Hides the passwords in the commands that releases up to 0.2.0 recorded in the history."""
+"""Hides the passwords in the commands that releases up to 0.2.0 recorded in the history.
+
+The table `former_passwords` keeps them until the runs that printed them are redacted.
+"""
 
 from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 import duckdb
 import orjson
@@ -8,19 +13,15 @@ import orjson
 from engine.history.audit.passwords import records_with_passwords
 from engine.history.export.files import mark_for_rewrite
 from engine.history.storage.schema import AUDIT, JOB_VERSIONS
-from engine.model.jobs.hidden_commands import without_passwords
+from engine.model.jobs.hidden_commands import commands_in, sensitive_texts, without_passwords
+
+if TYPE_CHECKING:
+    import pyarrow as pa
 
 _VERSIONS_WITH_COMMANDS = """
-SELECT rowid, config FROM job_versions
+SELECT rowid, job_id, namespace, config FROM job_versions
 WHERE regexp_matches(config::VARCHAR, '"(run|command|entrypoint|args)":')
 """
-
-
-def hidden_config(config: str) -> str:
-    """Return the JSON of a job version without the passwords in its commands."""
-    document = orjson.loads(config)
-    hidden = without_passwords(document)
-    return config if hidden == document else orjson.dumps(hidden).decode()
 
 
 def hide_stored_passwords(db: duckdb.DuckDBPyConnection) -> None:
@@ -30,7 +31,38 @@ def hide_stored_passwords(db: duckdb.DuckDBPyConnection) -> None:
     changed = []
     db.execute(_VERSIONS_WITH_COMMANDS)
     while rows := db.fetchmany(1_000):
-        changed += [(new, row) for row, config in rows if (new := hidden_config(config)) != config]
+        changed += [(row, new) for row in rows if (new := _hidden_config(row[-1])) != row[-1]]
+    for (row_id, job_id, namespace, config), hidden in changed:
+        _remember_passwords(db, job_id, namespace, config)
+        db.execute("UPDATE job_versions SET config = ? WHERE rowid = ?", [hidden, row_id])
     if changed:
-        db.executemany("UPDATE job_versions SET config = ? WHERE rowid = ?", changed)
         mark_for_rewrite(db, JOB_VERSIONS.name)  # users' SQL reads the exported files
+
+
+def hide_received_passwords(db: duckdb.DuckDBPyConnection, versions: pa.Table) -> pa.Table:
+    """Return the job versions of an older peer or backup without their passwords."""
+    import pyarrow as pa
+
+    received = versions.column("config").to_pylist()
+    configs = [*map(_hidden_config, received)]
+    if configs == received:  # `pa.array` would import pandas
+        return versions
+    for version, hidden in zip(versions.to_pylist(), configs, strict=True):
+        if hidden != version["config"]:
+            _remember_passwords(db, version["job_id"], version["namespace"], version["config"])
+    field = versions.schema.field("config")
+    position = versions.schema.get_field_index("config")
+    return versions.set_column(position, field, pa.array(configs, field.type))
+
+
+def _hidden_config(config: str) -> str:
+    document = orjson.loads(config)
+    hidden = without_passwords(document)
+    return config if hidden == document else orjson.dumps(hidden).decode()
+
+
+def _remember_passwords(
+    db: duckdb.DuckDBPyConnection, job_id: str, namespace: str, config: str
+) -> None:
+    for text in sensitive_texts(commands_in(orjson.loads(config)).values()):
+        db.execute("INSERT INTO former_passwords VALUES (?, ?, ?)", [job_id, namespace, text])

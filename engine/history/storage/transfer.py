@@ -10,10 +10,8 @@ import duckdb
 import orjson
 
 from engine.core.errors import CorruptData
-from engine.history.migrations.passwords import hidden_config
 from engine.history.storage.large_values import batch_end
 from engine.history.storage.schema import (
-    JOB_VERSIONS,
     STORED,
 )
 
@@ -144,18 +142,5 @@ def unpack(data: bytes, watermark: int) -> tuple[int, dict[str, pa.Table]]:
         index = rows.column("raft_index")
         new_rows = rows.filter(pc.greater(index, watermark))
         if new_rows.num_rows:
-            tables[name] = _without_passwords(new_rows) if name == JOB_VERSIONS.name else new_rows
+            tables[name] = new_rows
     return upto, tables
-
-
-def _without_passwords(versions: pa.Table) -> pa.Table:
-    """Hide the passwords in commands, which the rows of an older peer or backup still have."""
-    import pyarrow as pa
-
-    received = versions.column("config").to_pylist()
-    configs = [*map(hidden_config, received)]
-    if configs == received:  # `pa.array` would import pandas
-        return versions
-    field = versions.schema.field("config")
-    position = versions.schema.get_field_index("config")
-    return versions.set_column(position, field, pa.array(configs, field.type))

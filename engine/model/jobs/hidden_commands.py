@@ -19,10 +19,10 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import COMMAND_PROTOCOLS, WORKFLOW, Document, JobSpec, Target
 
 COMMAND_OPTIONS: Final = ("run", "command", "entrypoint", "args")
-_FACTORY_PASSWORDS: Final = (
-    *("admin", "guest", "password", "root", "secret", "test", "user"),
-    *("mariadb", "mongo", "mysql", "oracle", "postgres", "redis"),
-)
+_ORDINARY: Final = re.compile(r".{1,5}|[A-Za-z]{1,15}|\d{1,15}", re.DOTALL)
+"""Matches the passwords that can also be a word or a number in a job's data."""
+_LEAD_IN: Final = re.compile(r"\S{0,6}.$")
+"""Matches the end of what introduces a password, such as `-p` or `SSWORD=`."""
 _SCRIPT_STEP: Final = "script"
 
 
@@ -68,25 +68,40 @@ def command_passwords(spec: JobSpec) -> list[tuple[str, Password]]:
     ]
 
 
-def confidential_passwords(commands: Collection[str]) -> list[str]:
-    """Return the passwords in a job's commands that its output and files must not show.
+def sensitive_texts(commands: Collection[str]) -> list[str]:
+    """Return the texts that a job's output and files must not show, given its commands.
 
-    A factory setting, or one that the command also has as a name, is no secret. It is also an
-    ordinary word in that job's files, as `postgres` is in every dump.
+    Nobody has declared these to be secrets. So a password that may be ordinary data, as `postgres`
+    is in every dump, counts only after what precedes it in the command.
+
+    >>> sensitive_texts(["mysqldump -phunter2 shop", "PGPASSWORD='postgres' psql pg://a:123456@b"])
+    ['hunter2', 'SSWORD=postgres', ':123456@']
     """
-    passwords = [each.value for command in commands for each in passwords_in_command(command)]
-    if not passwords:
-        return []
-    shown = " ".join(map(hide_passwords, commands))
-    public = {HIDDEN, *_FACTORY_PASSWORDS, *re.findall(r"[\w-]+", shown)}
-    return [password for password in passwords if password not in public]
+    texts = []
+    for command in commands:
+        for password in passwords_in_command(command):
+            if password.value == HIDDEN:
+                continue
+            is_also_a_name = password.value in re.findall(r"[\w-]+", hide_passwords(command))
+            is_ordinary = is_also_a_name or _ORDINARY.fullmatch(password.value)
+            texts.append(_with_lead_in(password, command) if is_ordinary else password.value)
+    return texts
 
 
-def password_names(job: Document) -> set[str]:
-    """Return what the passwords in a job's document are given to, such as `PGPASSWORD`."""
+def _with_lead_in(password: Password, command: str) -> str:
+    """Return a password with the end of what precedes it, as `set -x` prints that."""
+    if command.startswith("@", password.end):  # in a URL
+        return f":{password.value}@"
+    before = command[: password.start].rstrip("'\"").replace(ARGUMENT_SEPARATOR, " ")
+    lead_in = _LEAD_IN.search(before[-20:])
+    return (lead_in[0] if lead_in else "") + password.value
+
+
+def commands_in(job: Document) -> dict[str, str]:
+    """Return the commands in a job's document by their fields."""
     commands: dict[str, str] = {}
     _map_document(job, commands.setdefault)
-    return {each.name for command in commands.values() for each in passwords_in_command(command)}
+    return commands
 
 
 def hidden_options(protocol: str, options: Mapping[str, Any]) -> Document:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
+from msgspec import field
+
 from engine.core.ids import ExecutionId, Instant
 from engine.core.value import Value
 from engine.model.credentials.redaction import HIDDEN
@@ -21,7 +23,8 @@ class Redaction(Value, frozen=True, kw_only=True):
         since_us: no row of these runs was recorded earlier.
         sealed: the text, encrypted.
         pseudonym: if set, the text is a JSON list of names, which this replaces as whole words.
-        is_automatic: if set, the text describes the passwords of commands, and no file is deleted.
+        is_automatic: if set, the text is a JSON list of passwords, and no file is deleted.
+        withheld: the files of the runs that readers no longer get, by hash, each with the reason.
         index: the log entry that recorded it, at the time `at`.
     """
 
@@ -30,6 +33,7 @@ class Redaction(Value, frozen=True, kw_only=True):
     sealed: str
     pseudonym: str = ""
     is_automatic: bool = False
+    withheld: dict[str, str] = field(default_factory=dict)
     index: int = 0
     at: Instant = 0
 

@@ -274,14 +274,14 @@ def redacted(state: State, event: RunsRedacted) -> None:
 def finish_redaction(
     _state: State, _command: FinishPasswordRedaction, _context: Context
 ) -> Decision:
-    """Accept the leader's report that it has redacted the runs of earlier releases."""
+    """Accept a node's report that it has redacted the runs of earlier releases."""
     yield PasswordRedactionFinished()
     return Accepted()
 
 
 @evolves(PasswordRedactionFinished)
 def redaction_finished(state: State, _event: PasswordRedactionFinished) -> None:
-    """Note that no later leader needs to search those runs."""
+    """Note that no node that starts later needs to search those runs."""
     state.unredacted_until_us = 0
 
 

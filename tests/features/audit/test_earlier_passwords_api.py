@@ -1,5 +1,7 @@
 """An upgrade redacts the passwords of commands from the runs that an earlier release recorded."""
 
+import json
+import re
 from functools import partial
 
 import pytest
@@ -8,6 +10,8 @@ from app.features.audit.earlier_passwords import EarlierPasswordRedactor
 from app.features.logs.redaction import RedactionApplier
 from app.writes import jobs as job_writes
 from engine.files.store import Area
+from engine.history.migrations.passwords import hide_stored_passwords
+from engine.history.readable import fetch_all
 from engine.state.messages.cluster import Barrier
 from tests.features.audit.command_runs import LEAK, SECRET, Node
 from tests.kit import api_node as api_nodes
@@ -31,11 +35,15 @@ def upgrade(node, monkeypatch):
 
 
 async def redact(node):
+    is_done = await EarlierPasswordRedactor(node.api_node.context).redact()
+    await apply_redactions(node)
+    return is_done
+
+
+async def apply_redactions(node):
     context = node.api_node.context
-    is_done = await EarlierPasswordRedactor(context).redact()
     for redaction in context.view.redactions():
         await context.get(RedactionApplier).apply(redaction)
-    return is_done
 
 
 async def leak(node, job="shop/load", line=LEAK, command=COMMAND):
@@ -44,40 +52,63 @@ async def leak(node, job="shop/load", line=LEAK, command=COMMAND):
 
 async def test_present_former_and_deleted_commands_lose_their_passwords(node, monkeypatch):
     present = await leak(node)
-    edited = await leak(
-        node, "shop/edited", "+ mysqldump -poldpass99 shop", "mysqldump -poldpass99 shop"
-    )
-    await node.client.patch("/api/v1/jobs/shop/edited", json={"name": "renamed", "command": "x"})
-    traced = "+ PGPASSWORD=gonepass99\n+ DB_PASSWORD=unrelated1"
-    deleted = await leak(node, "blog/deleted", traced, "set -x; PGPASSWORD=gonepass99 psql")
-    assert (await node.client.delete("/api/v1/jobs/blog/deleted")).is_success
+    edited = await leak(node, "shop/edited", "with oldpass99", "true")
+    deleted = await leak(node, "blog/deleted", "with gonepass99", "true")
     other = await leak(node, "blog/other", LEAK, "true")
+    await node.client.patch("/api/v1/jobs/shop/edited", json={"name": "renamed", "command": "x"})
+    assert (await node.client.delete("/api/v1/jobs/blog/deleted")).is_success
+    record_former_command(node, "edited", "mysqldump -poldpass99 shop")
+    record_former_command(node, "deleted", "PGPASSWORD=gonepass99 psql")
     upgrade(node, monkeypatch)
 
     assert await redact(node)
-    assert node.log(present) == REDACTED
-    assert node.log(edited) == "+ mysqldump -p*** shop"
-    assert node.log(deleted) == "+ PGPASSWORD=***\n+ DB_PASSWORD=unrelated1"
+    assert [*map(node.log, (present, edited, deleted))] == [REDACTED, "with ***", "with ***"]
     assert "hunter" not in node.rows(present)
-    assert "oldpass" not in node.rows(edited)
+    assert "oldpass" not in node.rows()
     assert node.log(other) == LEAK
     assert not node.api_node.store.view.unredacted_until_us
+    assert not fetch_all(node.api_node.history, "FROM former_passwords")
 
 
-async def test_no_file_is_deleted(node, monkeypatch):
-    run = await leak(node)
-    contents = node.api_node.context.dispatch.contents
-    dump = contents.add(Area.FILES, "shop", [b"PGDMP\x01" + SECRET.encode()])
+def record_former_command(node, name, command):
+    """Give a job's versions a command as an earlier release stored it, and migrate them."""
+    assert node.api_node.history.wait_for(node.api_node.store.index, 60)
     with node.api_node.history.exclusive_transaction() as db:
         db.execute(
-            "INSERT INTO run_files BY NAME SELECT raft_index, raft_pos, recorded_at, namespace, "
-            "id AS execution_id, 'shop.dump' AS name, ? AS digest FROM executions",
-            [dump.digest],
+            "UPDATE job_versions SET config = replace(config, '\"true\"', ?) WHERE job_name = ?",
+            [json.dumps(command), name],
         )
+        hide_stored_passwords(db)
+
+
+async def test_a_number_in_the_data_is_not_taken_for_the_password(node, monkeypatch):
+    line = "+ DB_PASSWORD=123456, last order A91234567"
+    run = await leak(node, line=line, command="DB_PASSWORD=123456 load")
     upgrade(node, monkeypatch)
     assert await redact(node)
-    assert node.log(run) == REDACTED
-    assert [entry.id.digest for entry in contents.entries(Area.FILES)] == [dump.digest]
+    assert node.log(run) == "+ DB_PA***, last order A91234567"
+
+
+async def test_a_file_with_a_password_is_withheld_and_none_is_deleted(node, monkeypatch):
+    run, contents = await leak(node, line="all is well"), node.api_node.context.dispatch.contents
+    files = {"env.txt": f"PGPASSWORD={SECRET}".encode(), "shop.dump": b"PGDMP\x01unsearchable"}
+    with node.api_node.history.exclusive_transaction() as db:
+        for name, content in files.items():
+            db.execute(
+                "INSERT INTO run_files BY NAME SELECT raft_index, raft_pos, recorded_at, "
+                "namespace, id AS execution_id, 1 AS attempt, ? AS name, ? AS digest, "
+                "? AS size_bytes FROM executions",
+                [name, contents.add(Area.FILES, "shop", [content]).digest, len(content)],
+            )
+    upgrade(node, monkeypatch)
+    assert await redact(node)
+
+    download = f"/api/v1/executions/{run}/files/download?name="
+    assert (await node.client.get(f"{download}shop.dump")).content == files["shop.dump"]
+    refusal = await node.client.get(f"{download}env.txt")
+    assert refusal.status_code == 404
+    path = re.search(r"\S+/stored/shop/\w+", refusal.text)[0]
+    assert (node.api_node.context.data_dir / path).read_bytes() == files["env.txt"]
 
 
 async def test_an_open_run_is_redacted_when_it_ends(node, monkeypatch):
@@ -85,7 +116,7 @@ async def test_an_open_run_is_redacted_when_it_ends(node, monkeypatch):
     upgrade(node, monkeypatch)
     assert await redact(node)
     node.end(run, LEAK)
-    await redact(node)
+    await apply_redactions(node)
     assert node.log(run) == REDACTED
 
 

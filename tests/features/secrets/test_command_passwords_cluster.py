@@ -19,10 +19,12 @@ def test_a_traced_command_does_not_print_its_hidden_password(tmp_path):
         run = project.succeed("dump")
         log = project.ctl("logs", run["id"]).output
 
-        # These passwords are no secrets, and are ordinary words in the job's files.
-        for password in ("postgres", "shop"):
-            dump = f'PGPASSWORD={password} echo shop of "p"ostgres > "$CHRONOS_FILES/dump.sql"'
-            project.apply(job | {"command": dump})
-            assert project.files(project.succeed("dump")) == {"dump.sql": b"shop of postgres\n"}
+        # These passwords are also ordinary data in the job's files.
+        for password in ("postgres", "shop", "123456"):
+            write = 'echo shop of "p"ostgres 9123$((4000+567)) > "$CHRONOS_FILES/dump.sql"'
+            project.apply(job | {"command": f"set -x; PGPASSWORD={password} {write}"})
+            weak = project.succeed("dump")
+            assert project.files(weak) == {"dump.sql": b"shop of postgres 91234567\n"}
+            assert f"={password}" not in project.ctl("logs", weak["id"]).output
     assert "printenv" in log
     assert PASSWORD not in f"{run} {log}"
