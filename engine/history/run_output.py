@@ -52,7 +52,7 @@ OUTPUT_COLUMNS: Final[dict[Table, tuple[str, tuple[str, ...]]]] = {
 }
 """For each table, the SQL for a row's run, and the columns that can hold the output of runs."""
 _WITHHOLD: Final = f"""
-UPDATE run_files SET problem = withheld.reason
+UPDATE run_files SET problem = withheld.reason, row_count = NULL, columns = NULL, csv_layout = NULL
 FROM (SELECT unnest($digests) AS digest, unnest($reasons) AS reason) AS withheld
 WHERE run_files.digest = withheld.digest AND problem IS NULL AND execution_id IN {_CHOSEN}
 """  # noqa: S608  # constants

@@ -158,12 +158,12 @@ def search(
         while rows := db.fetchmany(PAGE_ROWS):
             files = files_by_run(node, [row[0] for row in rows])
             for run in map(ChosenRun._make, rows):
+                if replacer.spares_files and run.id in files:
+                    result.spared_files.append((run, {*files.pop(run.id)}))
                 if run.id in steps:
                     result.unfinished.append(run)
                     continue
                 match = Match(run, examples.get(run.id, ""), 0, len(run.logged))
-                if replacer.spares_files and run.id in files:
-                    result.spared_files.append((run, {*files.pop(run.id)}))
                 if node.clock.monotonic_us() < deadline_us:
                     match = _search_logs(node, run, replacer, match.example)
                     match = _search_files(node, match, files.get(run.id, {}), replacer, unpacker)

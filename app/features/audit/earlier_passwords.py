@@ -11,7 +11,6 @@ import json
 from collections import defaultdict
 from collections.abc import Collection
 from contextlib import suppress
-from dataclasses import dataclass, field
 from typing import Final
 
 from app.features.audit.chosen_runs import Selection, search
@@ -27,14 +26,6 @@ from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
 from engine.state.messages.audit import FinishPasswordRedaction
 
 HELD_RETRY_S: Final = 86_400.0
-
-
-@dataclass
-class _Exposure:
-    """The jobs of one namespace that have had a password in a command, and what to search for."""
-
-    jobs: set[JobId] = field(default_factory=set)
-    texts: set[str] = field(default_factory=set)
 
 
 class EarlierPasswordRedactor:
@@ -53,36 +44,38 @@ class EarlierPasswordRedactor:
         """Redact the runs that are not under a legal hold, and return whether that was all."""
         node = self._node
         await node.store.ready()
-        exposures = await asyncio.to_thread(self._find_exposures)
-        held_runs = [await self._redact_namespace(exposure) for exposure in exposures]
+        jobs_by_texts = await asyncio.to_thread(self._jobs_by_texts)
+        held_runs = [await self._redact_jobs(jobs, texts) for texts, jobs in jobs_by_texts.items()]
         if any(held_runs):
             return False
         await node.store.propose(FinishPasswordRedaction(), actor=node.id)
         await asyncio.to_thread(fetch_all, node.history, "DELETE FROM former_passwords")
         return True
 
-    def _find_exposures(self) -> list[_Exposure]:
-        require_history(self._node)
-        found = fetch_all(self._node.history, "SELECT DISTINCT * FROM former_passwords")
-        for job in self._node.view.jobs():  # it may have been saved during a rolling upgrade
-            texts = sensitive_texts(commands_of(job.spec.target).values())
-            found += [(job.id, job.namespace, text) for text in texts]
-        by_namespace = defaultdict[str, _Exposure](_Exposure)
-        for job_id, namespace, text in found:
-            by_namespace[namespace].jobs.add(job_id)
-            by_namespace[namespace].texts.add(text)
-        return [*by_namespace.values()]
+    def _jobs_by_texts(self) -> dict[frozenset[str], list[JobId]]:
+        """Group the jobs with the same passwords. Another job's password may be ordinary data."""
+        node, texts_by_job = self._node, defaultdict[JobId, set[str]](set)
+        require_history(node)
+        for job_id, text in fetch_all(node.history, "SELECT job_id, text FROM former_passwords"):
+            texts_by_job[job_id].add(text)
+        for job in node.view.jobs():  # it may have been saved during a rolling upgrade
+            if texts := sensitive_texts(commands_of(job.spec.target).values()):
+                texts_by_job[job.id].update(texts)
+        groups = defaultdict[frozenset[str], list[JobId]](list)
+        for job_id, own_texts in texts_by_job.items():
+            groups[frozenset(own_texts)].append(job_id)
+        return groups
 
-    async def _redact_namespace(self, exposure: _Exposure) -> int:
+    async def _redact_jobs(self, jobs: list[JobId], texts: Collection[str]) -> int:
         """Redact the runs from before the upgrade, and return how many of them are held."""
         node = self._node
         proposer = RedactionProposer(node, node.id)
-        text = json.dumps(sorted(exposure.texts))
-        selection = Selection([], sorted(exposure.jobs), [], 0, self._until_us + 1)
+        text = json.dumps(sorted(texts))
+        selection = Selection([], jobs, [], 0, self._until_us + 1)
         replacer = replacer_of(text, is_automatic=True)
         found = await asyncio.to_thread(search, node, selection, replacer, is_limited=False)
         contents = {content for _, files in found.spared_files for content in files}
-        withheld = await asyncio.to_thread(self._files_with, exposure.texts, contents)
+        withheld = await asyncio.to_thread(self._files_with, texts, contents)
 
         runs = {match.run.id: match.run for match in found.matches}
         runs |= {run.id: run for run in found.unfinished}  # it is redacted when it ends

@@ -42,11 +42,8 @@ def files_by_run(
 ) -> dict[ExecutionId, dict[ContentId, str]]:
     """Return the stored files of some runs, each with its name. It blocks."""
     files = defaultdict[ExecutionId, dict[ContentId, str]](dict)
-    if node.dispatch.contents.is_in_use:
-        for run, namespace, digest, name in fetch_all(
-            node.history, _FILES, {"ids": ",".join(runs)}
-        ):
-            files[run][ContentId(Area.FILES, namespace, digest)] = name
+    for run, namespace, digest, name in fetch_all(node.history, _FILES, {"ids": ",".join(runs)}):
+        files[run][ContentId(Area.FILES, namespace, digest)] = name
     return dict(files)
 
 

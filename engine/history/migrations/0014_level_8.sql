@@ -3,6 +3,5 @@
 -- What was hidden in job_versions, until the runs of those jobs are redacted. It is never exported.
 CREATE TABLE former_passwords (
     job_id VARCHAR,
-    namespace VARCHAR,
     text VARCHAR
 );

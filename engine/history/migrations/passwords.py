@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     import pyarrow as pa
 
 _VERSIONS_WITH_COMMANDS = """
-SELECT rowid, job_id, namespace, config FROM job_versions
+SELECT rowid, job_id, config FROM job_versions
 WHERE regexp_matches(config::VARCHAR, '"(run|command|entrypoint|args)":')
 """
 
@@ -32,8 +32,8 @@ def hide_stored_passwords(db: duckdb.DuckDBPyConnection) -> None:
     db.execute(_VERSIONS_WITH_COMMANDS)
     while rows := db.fetchmany(1_000):
         changed += [(row, new) for row in rows if (new := _hidden_config(row[-1])) != row[-1]]
-    for (row_id, job_id, namespace, config), hidden in changed:
-        _remember_passwords(db, job_id, namespace, config)
+    for (row_id, job_id, config), hidden in changed:
+        _remember_passwords(db, job_id, config)
         db.execute("UPDATE job_versions SET config = ? WHERE rowid = ?", [hidden, row_id])
     if changed:
         mark_for_rewrite(db, JOB_VERSIONS.name)  # users' SQL reads the exported files
@@ -49,7 +49,7 @@ def hide_received_passwords(db: duckdb.DuckDBPyConnection, versions: pa.Table) -
         return versions
     for version, hidden in zip(versions.to_pylist(), configs, strict=True):
         if hidden != version["config"]:
-            _remember_passwords(db, version["job_id"], version["namespace"], version["config"])
+            _remember_passwords(db, version["job_id"], version["config"])
     field = versions.schema.field("config")
     position = versions.schema.get_field_index("config")
     return versions.set_column(position, field, pa.array(configs, field.type))
@@ -61,8 +61,6 @@ def _hidden_config(config: str) -> str:
     return config if hidden == document else orjson.dumps(hidden).decode()
 
 
-def _remember_passwords(
-    db: duckdb.DuckDBPyConnection, job_id: str, namespace: str, config: str
-) -> None:
+def _remember_passwords(db: duckdb.DuckDBPyConnection, job_id: str, config: str) -> None:
     for text in sensitive_texts(commands_in(orjson.loads(config)).values()):
-        db.execute("INSERT INTO former_passwords VALUES (?, ?, ?)", [job_id, namespace, text])
+        db.execute("INSERT INTO former_passwords VALUES (?, ?)", [job_id, text])

@@ -19,8 +19,8 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import COMMAND_PROTOCOLS, WORKFLOW, Document, JobSpec, Target
 
 COMMAND_OPTIONS: Final = ("run", "command", "entrypoint", "args")
-_ORDINARY: Final = re.compile(r".{1,5}|[A-Za-z]{1,15}|\d{1,15}", re.DOTALL)
-"""Matches the passwords that can also be a word or a number in a job's data."""
+_ORDINARY: Final = re.compile(r".{1,5}|[A-Za-z_-]{1,15}|\d{1,15}", re.DOTALL)
+"""Matches the passwords that can also be a name or a number in a job's data."""
 _LEAD_IN: Final = re.compile(r"\S{0,6}.$")
 """Matches the end of what introduces a password, such as `-p` or `SSWORD=`."""
 _SCRIPT_STEP: Final = "script"
@@ -72,10 +72,10 @@ def sensitive_texts(commands: Collection[str]) -> list[str]:
     """Return the texts that a job's output and files must not show, given its commands.
 
     Nobody has declared these to be secrets. So a password that may be ordinary data, as `postgres`
-    is in every dump, counts only after what precedes it in the command.
+    is in every dump, counts only after what precedes it in the command, and in a URL.
 
-    >>> sensitive_texts(["mysqldump -phunter2 shop", "PGPASSWORD='postgres' psql pg://a:123456@b"])
-    ['hunter2', 'SSWORD=postgres', ':123456@']
+    >>> sensitive_texts(["mysqldump -phunter2 shop", "PGPASSWORD='postgres' psql"])
+    ['hunter2', ':postgres@', 'SSWORD=postgres']
     """
     texts = []
     for command in commands:
@@ -83,15 +83,17 @@ def sensitive_texts(commands: Collection[str]) -> list[str]:
             if password.value == HIDDEN:
                 continue
             is_also_a_name = password.value in re.findall(r"[\w-]+", hide_passwords(command))
-            is_ordinary = is_also_a_name or _ORDINARY.fullmatch(password.value)
-            texts.append(_with_lead_in(password, command) if is_ordinary else password.value)
+            if not (is_also_a_name or _ORDINARY.fullmatch(password.value)):
+                texts.append(password.value)
+                continue
+            texts.append(f":{password.value}@")
+            if not command.startswith("@", password.end):  # unless the command has such a URL
+                texts.append(_with_lead_in(password, command))
     return texts
 
 
 def _with_lead_in(password: Password, command: str) -> str:
     """Return a password with the end of what precedes it, as `set -x` prints that."""
-    if command.startswith("@", password.end):  # in a URL
-        return f":{password.value}@"
     before = command[: password.start].rstrip("'\"").replace(ARGUMENT_SEPARATOR, " ")
     lead_in = _LEAD_IN.search(before[-20:])
     return (lead_in[0] if lead_in else "") + password.value

@@ -12,11 +12,14 @@ from app.writes import jobs as job_writes
 from engine.files.store import Area
 from engine.history.migrations.passwords import hide_stored_passwords
 from engine.history.readable import fetch_all
+from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.cluster import Barrier
 from tests.features.audit.command_runs import LEAK, SECRET, Node
 from tests.kit import api_node as api_nodes
+from tests.kit.steps import advance
 
 COMMAND = f"psql postgresql://ann:{SECRET}@db/shop"
+APPROVAL = {"type": "approval", "config": {"message": "Go on?"}}
 REDACTED = "ERROR: login with *** failed"
 
 
@@ -54,7 +57,7 @@ async def test_present_former_and_deleted_commands_lose_their_passwords(node, mo
     present = await leak(node)
     edited = await leak(node, "shop/edited", "with oldpass99", "true")
     deleted = await leak(node, "blog/deleted", "with gonepass99", "true")
-    other = await leak(node, "blog/other", LEAK, "true")
+    other = await leak(node, "shop/other", LEAK, "mysqldump -panother99")
     await node.client.patch("/api/v1/jobs/shop/edited", json={"name": "renamed", "command": "x"})
     assert (await node.client.delete("/api/v1/jobs/blog/deleted")).is_success
     record_former_command(node, "edited", "mysqldump -poldpass99 shop")
@@ -82,27 +85,52 @@ def record_former_command(node, name, command):
 
 
 async def test_a_number_in_the_data_is_not_taken_for_the_password(node, monkeypatch):
-    line = "+ DB_PASSWORD=123456, last order A91234567"
+    line = "+ DB_PASSWORD=123456, last order A91234567, db://ann:123456@host"
     run = await leak(node, line=line, command="DB_PASSWORD=123456 load")
     upgrade(node, monkeypatch)
     assert await redact(node)
-    assert node.log(run) == "+ DB_PA***, last order A91234567"
+    assert node.log(run) == "+ DB_PA***, last order A91234567, db://ann***host"
 
 
-async def test_a_file_with_a_password_is_withheld_and_none_is_deleted(node, monkeypatch):
-    run, contents = await leak(node, line="all is well"), node.api_node.context.dispatch.contents
-    files = {"env.txt": f"PGPASSWORD={SECRET}".encode(), "shop.dump": b"PGDMP\x01unsearchable"}
+def store_files(node, files):
+    """Give the only finished run some files, each with a column that is named like its content."""
+    contents = node.api_node.context.dispatch.contents
     with node.api_node.history.exclusive_transaction() as db:
         for name, content in files.items():
+            digest = contents.add(Area.FILES, "shop", [content]).digest
+            columns = json.dumps([{"name": content.decode(), "type": "VARCHAR", "missing": 0}])
             db.execute(
                 "INSERT INTO run_files BY NAME SELECT raft_index, raft_pos, recorded_at, "
                 "namespace, id AS execution_id, 1 AS attempt, ? AS name, ? AS digest, "
-                "? AS size_bytes FROM executions",
-                [name, contents.add(Area.FILES, "shop", [content]).digest, len(content)],
+                "? AS size_bytes, ? AS columns FROM executions",
+                [name, digest, len(content), columns],
             )
+
+
+async def test_a_file_of_an_open_workflow_s_step_is_withheld(node, monkeypatch):
+    steps = {"a": {"type": "script", "config": {"run": COMMAND}}, "b": APPROVAL}
+    document = {"name": "flow", "namespace": "shop", "nodes": steps, "edges": ["a -> b"]}
+    await node.post("workflows", document)
+    run = (await node.post("jobs/shop/flow/trigger"))["id"]
+    advance(node.api_node)
+    (step,) = (each.id for each in node.api_node.store.view.open_executions() if each.part)
+    node.end(step, "", outcome=AttemptOutcome.SUCCESS, error="")
+    store_files(node, {"env.txt": SECRET.encode()})
+    upgrade(node, monkeypatch)
+    assert await redact(node)
+    assert node.api_node.store.view.execution(run)
+    refusal = await node.client.get(f"/api/v1/executions/{step}/files/download?name=env.txt")
+    assert "its command's password" in refusal.text
+
+
+async def test_a_file_with_a_password_is_withheld_and_none_is_deleted(node, monkeypatch):
+    run = await leak(node, line="all is well")
+    files = {"env.txt": f"PGPASSWORD={SECRET}".encode(), "shop.dump": b"PGDMP\x01unsearchable"}
+    store_files(node, files)
     upgrade(node, monkeypatch)
     assert await redact(node)
 
+    assert SECRET not in node.rows(run)
     download = f"/api/v1/executions/{run}/files/download?name="
     assert (await node.client.get(f"{download}shop.dump")).content == files["shop.dump"]
     refusal = await node.client.get(f"{download}env.txt")
