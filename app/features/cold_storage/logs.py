@@ -107,8 +107,8 @@ def _stored_name(storage: Storage, log: LogId) -> str:
 
 
 def _stored_logs(storage: Storage) -> Iterator[tuple[str, LogId]]:
-    """Yield the logs of a location with their names."""
-    return logs_among(storage.walk(COLD_FOLDER))
+    """Yield the logs of a location with their names. It is listed only if they are needed."""
+    yield from logs_among(storage.walk(COLD_FOLDER))
 
 
 def logs_among(names: Iterable[str]) -> Iterator[tuple[str, LogId]]:
