@@ -55,7 +55,8 @@ UNFILTERED_MEMBERS = frozenset(
         "erased_at",
         "erasure_scope",
         "names_erased_from_all_logs",
-        *("redactions", "find_quotations"),  # only for `RedactRuns`, which needs all namespaces
+        # only for `RedactRuns`, which needs all namespaces
+        *("redactions", "find_quotations", "unredacted_until_us"),
         *(
             "workers",
             "has_workers",

@@ -114,7 +114,7 @@ def test_user_commands_are_audited_and_automatic_ones_are_not() -> None:
 def test_exactly_the_commands_that_users_can_issue_are_audited() -> None:
     paths = [*ROOT.glob("app/writes/*.py"), *ROOT.glob("app/features/*/*writes.py")]
     paths += [*ROOT.glob("app/features/*/*api.py"), ROOT / "app/features/demo/sales_loader.py"]
-    paths += ROOT.glob("app/features/*/*/api.py")
+    paths += [*ROOT.glob("app/features/*/*/api.py"), *ROOT.glob("app/features/*/*proposer.py")]
     source = "".join(path.read_text() for path in paths)
     asked_for = {name for name in COMMANDS if f"{name}(" in source} - {
         *("Barrier", "PublishEvents", "RecordChannelTest", "RecordPings", "TakeEvents"),
