@@ -13,7 +13,7 @@ import httpx
 import yaml
 
 from tests.kit.certificates import Authority
-from tests.kit.cluster import HTTP, free_ports, wait_for
+from tests.kit.cluster import free_ports, wait_for
 from tests.kit.servers import Server, conda
 from tests.kit.servers.kubelet import Kubelet
 
@@ -129,9 +129,10 @@ class Cluster:
     ) -> httpx.Response:
         """Send a request as the administrator and return the response."""
         headers = {"Authorization": f"Bearer {ADMIN}"}
-        response = HTTP.request(
-            method, f"{self.url}/{path}", json=body, headers=headers, params=asked, timeout=60
-        )
+        # Threads that share a client can close each other's TLS connections.
+        with httpx.Client(verify=False, trust_env=False, timeout=60) as client:
+            url = f"{self.url}/{path}"
+            response = client.request(method, url, json=body, headers=headers, params=asked)
         assert fails or response.is_success, f"{method} {path}: {response.text}"
         return response
 
