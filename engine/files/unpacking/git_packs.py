@@ -1,7 +1,7 @@
 """Reads a Git pack: a header, and then objects, each with a short header and a zlib stream.
 
-A delta is not applied to its base. What it copies is in another object, so only what it inserts is
-new. `man gitformat-pack` describes the format.
+A delta is not applied to its base, so a text that is partly copied and partly inserted is not seen.
+`man gitformat-pack` describes the format.
 """
 
 from __future__ import annotations

@@ -112,7 +112,11 @@ class NestedReader:
     def _git_objects(self, file: IO[bytes], depth: int) -> Iterator[bytes]:
         with self._noting_problem():  # an error would discard what `_joined` has collected
             for content, is_delta in packed_objects(file):
-                yield from inserted_texts(content) if is_delta else self._part(content, depth)
+                if is_delta:
+                    self.problem = self.problem or "Git stores some of its versions as deltas"
+                    yield from inserted_texts(content)
+                else:
+                    yield from self._part(content, depth)
 
     def _part(self, part: IO[bytes], depth: int) -> Iterator[bytes]:
         """Yield the bytes of an unpacked part, and then the content that they hide in turn."""

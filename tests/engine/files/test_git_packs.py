@@ -75,7 +75,8 @@ def test_the_text_that_a_delta_inserts_is_read(tmp_path, object_format, names_ba
     git(tmp_path, "config", "repack.useDeltaBaseOffset", names_base_by_offset)
     content, problem = read(collected(tmp_path))
     assert content.count(LINES[50].encode()) == 1, "two versions are deltas"
-    assert (long_secret.encode() in content, problem) == (True, "")
+    assert long_secret.encode() in content
+    assert "deltas" in problem, "a redaction must not take the pack for clean"
 
 
 def test_a_compressed_file_in_a_pack_is_read(tmp_path):
@@ -90,7 +91,7 @@ def test_a_truncated_pack_is_read_up_to_the_damage(tmp_path):
     assert SECRET.encode() in read(pack[:-500])[0]
     checksum_bytes = 20
     for length in range(8, len(pack) - checksum_bytes):
-        assert read(pack[:length])[1] == "it is damaged", length
+        assert read(pack[:length])[1], length
 
 
 def test_a_large_object_is_read_only_up_to_the_limit(tmp_path):
