@@ -1,7 +1,7 @@
 """Redacts the passwords of commands from the runs that an earlier release recorded.
 
-Today's runs redact those themselves. Nobody has asked for this, so a file with a password is
-withheld from readers instead of being deleted.
+Today's runs redact those themselves. The user has not asked for this redaction, so a file with a
+password is withheld from readers instead of being deleted.
 """
 
 from __future__ import annotations
@@ -18,14 +18,16 @@ from app.features.audit.redaction_proposer import RedactionProposer
 from app.features.files.references import require_history
 from app.features.logs.redaction import replacer_of
 from app.node.context import NodeContext
-from engine.core.ids import Instant, JobId
+from engine.core.errors import NotReady
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.files.store import ContentId
 from engine.history.readable import fetch_all
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
 from engine.state.messages.audit import FinishPasswordRedaction
 
-HELD_RETRY_S: Final = 86_400.0
+POLL_S: Final = 10
+HELD_RETRY_S: Final = 86_400
 
 
 class EarlierPasswordRedactor:
@@ -35,18 +37,35 @@ class EarlierPasswordRedactor:
         self._node = node
         self._until_us: Instant = node.view.unredacted_until_us
         """The state forgets this time when the first node has finished."""
+        self._open_runs: list[ExecutionId] = []
+        """Those from before the upgrade, which may still store files."""
+        self._outage: NotReady | None = None
 
     async def run(self) -> None:
-        while not await self.redact():  # noqa: ASYNC110  # no event reports a lifted hold
-            await asyncio.sleep(HELD_RETRY_S)
+        while not await self.redact():
+            await self._wait()
+
+    async def _wait(self) -> None:
+        """Return when an open run has ended, or after a day, since no event reports a hold."""
+        for _ in range(HELD_RETRY_S // POLL_S):
+            await asyncio.sleep(POLL_S)
+            if not all(map(self._node.view.execution, self._open_runs)):
+                return
 
     async def redact(self) -> bool:
-        """Redact the runs that are not under a legal hold, and return whether that was all."""
-        node = self._node
+        """Redact what can be redacted now, and return whether no run is open or held.
+
+        Raises:
+            NotReady: a file could not be fetched. All else has been redacted.
+        """
+        node, self._outage = self._node, None
         await node.store.ready()
+        self._open_runs = []
         jobs_by_texts = await asyncio.to_thread(self._jobs_by_texts)
         held_runs = [await self._redact_jobs(jobs, texts) for texts, jobs in jobs_by_texts.items()]
-        if any(held_runs):
+        if self._outage:
+            raise self._outage
+        if any(held_runs) or self._open_runs:
             return False
         await node.store.propose(FinishPasswordRedaction(), actor=node.id)
         await asyncio.to_thread(fetch_all, node.history, "DELETE FROM former_passwords")
@@ -76,6 +95,7 @@ class EarlierPasswordRedactor:
         found = await asyncio.to_thread(search, node, selection, replacer, is_limited=False)
         contents = {content for _, files in found.spared_files for content in files}
         withheld = await asyncio.to_thread(self._files_with, texts, contents)
+        self._open_runs += [run.id for run in found.unfinished if node.view.execution(run.id)]
 
         runs = {match.run.id: match.run for match in found.matches}
         runs |= {run.id: run for run in found.unfinished}  # it is redacted when it ends
@@ -88,7 +108,11 @@ class EarlierPasswordRedactor:
     def _files_with(self, texts: Collection[str], contents: set[ContentId]) -> set[ContentId]:
         node, file_search, found = self._node, FileSearch(texts), set()
         for content in contents:
-            node.hooks.fetch_content(content)
+            try:
+                node.hooks.fetch_content(content)
+            except NotReady as error:
+                self._outage = error
+                continue
             path = node.dispatch.contents.path(content)
             with suppress(FileNotFoundError), path.open("rb") as file:
                 if file_search.is_in_file(file):
@@ -97,4 +121,4 @@ class EarlierPasswordRedactor:
 
     def _reason(self, content: ContentId) -> str:
         path = self._node.dispatch.contents.path(content).relative_to(self._node.data_dir)
-        return f"it has its command's password (a node's data directory still has it as {path})"
+        return f"it has its command's password (an administrator finds it in a node's {path})"

@@ -79,7 +79,7 @@ async def _named_file(request: Request, execution_id: str, name: str) -> RunFile
     if (found := files.get(name)) is None:
         raise not_found("file", name, one_of(name, [*files]) if files else "the run has no files")
     if found.file.problem:
-        raise Refusal("NOT_FOUND", f"the file {name} was not stored, because {found.file.problem}")
+        raise Refusal("NOT_FOUND", f"the file {name} is withheld, because {found.file.problem}")
     size = found.file.size_bytes
     await fetch_content(node_of(request), content_of(found), size, f"the file {name}")
     return found

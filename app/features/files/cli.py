@@ -73,7 +73,7 @@ def files(
     # The stored files were saved above, but a folder that lacks one must not look complete.
     for file in listed["files"] if to is not None and not name else ():
         if file["problem"]:
-            refuse(f"{file['name']} was not stored, because {file['problem']}")
+            refuse(f"{file['name']} is withheld, because {file['problem']}")
 
 
 def _table_words(file: types.RunFile) -> str:

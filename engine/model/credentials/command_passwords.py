@@ -127,7 +127,7 @@ _NOT_A_PASSWORD: Final = re.compile(
 """Matches paths, placeholders, port mappings, references to a password, and what services take
 in its place beside a token or for an anonymous login."""
 _PLACEHOLDER: Final = re.compile(r"\$(?:[({].*|\w+[$/].*|[A-Z0-9_]+\b.*|[A-Za-z_]+)", re.DOTALL)
-"""Matches a hash such as `$6$salt$...`, and the variables that a program may expand by itself."""
+"""Matches a hash such as `$6$salt$...`, and the variables that the called program may expand."""
 _UNLIKE_AN_OPTION: Final = re.compile(r"-(?=.*\d)(?=.*[a-z])(?=.*[A-Z])[^\s$=/-]{6,}")
 _MAY_HAVE_PASSWORD: Final = re.compile(
     rf"(?i:pass|pw|token|secret|key|auth)|@|sudo|kinit|sqlplus|pdp|rman|{'|'.join(_PASSWORD_OPTIONS)}"

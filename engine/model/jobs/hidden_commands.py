@@ -71,7 +71,7 @@ def command_passwords(spec: JobSpec) -> list[tuple[str, Password]]:
 def sensitive_texts(commands: Collection[str]) -> list[str]:
     """Return the texts that a job's output and files must not show, given its commands.
 
-    Nobody has declared these to be secrets. So a password that may be ordinary data, as `postgres`
+    These are not declared as secrets. So a password that may be ordinary data, as `postgres`
     is in every dump, counts only after what precedes it in the command, and in a URL.
 
     >>> sensitive_texts(["mysqldump -phunter2 shop", "PGPASSWORD='postgres' psql"])

@@ -9,6 +9,7 @@ import pytest
 from app.features.audit.earlier_passwords import EarlierPasswordRedactor
 from app.features.logs.redaction import RedactionApplier
 from app.writes import jobs as job_writes
+from engine.core.errors import NotReady
 from engine.files.store import Area
 from engine.history.migrations.passwords import hide_stored_passwords
 from engine.history.readable import fetch_all
@@ -117,7 +118,7 @@ async def test_a_file_of_an_open_workflow_s_step_is_withheld(node, monkeypatch):
     node.end(step, "", outcome=AttemptOutcome.SUCCESS, error="")
     store_files(node, {"env.txt": SECRET.encode()})
     upgrade(node, monkeypatch)
-    assert await redact(node)
+    await redact(node)
     assert node.api_node.store.view.execution(run)
     refusal = await node.client.get(f"/api/v1/executions/{step}/files/download?name=env.txt")
     assert "its command's password" in refusal.text
@@ -142,10 +143,29 @@ async def test_a_file_with_a_password_is_withheld_and_none_is_deleted(node, monk
 async def test_an_open_run_is_redacted_when_it_ends(node, monkeypatch):
     run = await node.start(command=COMMAND)
     upgrade(node, monkeypatch)
-    assert await redact(node)
+    assert not await redact(node)
     node.end(run, LEAK)
     await apply_redactions(node)
     assert node.log(run) == REDACTED
+    store_files(node, {"env.txt": SECRET.encode()})
+    assert await redact(node)
+    refusal = await node.client.get(f"/api/v1/executions/{run}/files/download?name=env.txt")
+    assert "its command's password" in refusal.text
+
+
+async def test_a_file_that_cannot_be_fetched_delays_nothing_else(node, monkeypatch):
+    def unavailable(content):
+        raise NotReady("cold storage does not respond")
+
+    run = await leak(node)
+    store_files(node, {"env.txt": SECRET.encode()})
+    upgrade(node, monkeypatch)
+    monkeypatch.setattr(node.api_node.context.hooks, "fetch_content", unavailable)
+    with pytest.raises(NotReady):
+        await redact(node)
+    await apply_redactions(node)
+    assert node.log(run) == REDACTED
+    assert node.api_node.store.view.unredacted_until_us
 
 
 async def test_a_held_run_waits_until_its_hold_is_lifted(node, monkeypatch):

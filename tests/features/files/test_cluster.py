@@ -135,7 +135,7 @@ def test_files_are_kept_when_a_run_fails_unless_they_hold_a_secret(project):
     assert (run["status"], project.files(run)) == ("failed", {"a/b.csv": b"1\n"})
     reason = "the file env.txt was not stored, because it contains one of the run's secrets"
     assert (run["error"], run["warnings"][0].partition(";")[0]) == ("exit status 3", reason)
-    assert reason in project.try_ctl("run", "files", "failing", "env.txt").stderr
+    assert "env.txt is withheld" in project.try_ctl("run", "files", "failing", "env.txt").stderr
     stored = [path for path in (project.node.data_dir / "run-files").rglob("*") if path.is_file()]
     assert not any(b"s3cr3t" in path.read_bytes() for path in stored)
     url = f"{project.node.url}/api/v1/executions/{run['id']}/files/download?name=a/b.csv"
