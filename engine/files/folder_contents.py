@@ -1,4 +1,4 @@
-"""Tells by their names which files of a working folder are caches, logs, settings or data."""
+"""Tells by their names which files of a working folder are caches, logs, sources or data."""
 
 from __future__ import annotations
 
@@ -21,19 +21,6 @@ _DBT_CACHE: Final = re.compile(
     r"|target/(compiled|run|[^/]+\.(json|msgpack|gpickle|html))"
 )
 _DATABASE_SUFFIXES: Final = (".db", ".ddb", ".duckdb", ".sqlite", ".sqlite3")
-_DATA: Final = re.compile(
-    r"\.([ct]sv|jsonl|ndjson|parquet|arrow|feather|xlsx)(\.\w{2,3})?$"
-    r"|state|cursor|checkpoint|watermark|bookmark"
-)
-"""A table, or a record of how far a job has got."""
-_SETTINGS: Final = re.compile(
-    r"\.[^.]+|\.env\..+"  # such as .pgpass and .env.local
-    r"|.+\.(env|ini|cfg|cnf|conf|properties|tfvars|pem|key|crt|p12)"
-    r"|profiles\.yml|id_(rsa|ecdsa|ed25519)"
-    r"|(.*[_.-])?(key(file)?|token|secrets?|cred(ential)?s|pass(wd|word)?|login|auth|"
-    r"service.account|(kube)?config|settings|cookies)(\.\w+)?"
-)
-"""The names of configuration files. YAML, TOML and JSON alone are not, since they may be data."""
 _LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
 _REPLACEABLE_SUFFIXES: Final = (
     *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js"),
@@ -76,21 +63,6 @@ def folders_above(path: str) -> list[str]:
 def is_database(path: str) -> bool:
     """Return whether a file is one that runs add to, so that losing it is never harmless."""
     return path.lower().endswith(_DATABASE_SUFFIXES)
-
-
-def is_settings(path: str) -> bool:
-    """Return whether a file is of a kind that a run writes to give a program its credentials.
-
-    >>> is_settings(".aws/credentials"), is_settings("gcp-key.json"), is_settings("profiles.yml")
-    (True, True, True)
-    >>> is_settings("model.pkl"), is_settings("history.yaml"), is_settings("config.db")
-    (False, False, False)
-    """
-    *folders, name = path.lower().split("/")
-    if ".git" in folders:  # a repository is broken without its config
-        return False
-    is_data = is_database(name) or _DATA.search(name) is not None
-    return not is_data and _SETTINGS.fullmatch(name) is not None
 
 
 def is_log(path: str) -> bool:

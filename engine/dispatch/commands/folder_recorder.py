@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import heapq
+import tempfile
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import IO, Final, NamedTuple
@@ -14,8 +15,9 @@ from engine.core import limits
 from engine.core.english import abridged_list
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
 from engine.dispatch.commands.result_files import HAS_SECRET
-from engine.dispatch.secrets.file_search import FileSearch
+from engine.dispatch.secrets.file_search import FileSearch, SecretFound
 from engine.dispatch.secrets.redactor import redact
+from engine.dispatch.secrets.secret_files import has_only_secrets, redacted_log
 from engine.files.folder_contents import (
     CACHE_MARKERS,
     ToolCaches,
@@ -23,7 +25,6 @@ from engine.files.folder_contents import (
     is_database,
     is_log,
     is_replaceable,
-    is_settings,
 )
 from engine.files.folder_layers import SMALL_BYTES, Entry, Kind, Layer, Packer, encode_layer
 from engine.files.names import name_problem, printable
@@ -31,7 +32,6 @@ from engine.files.store import SaveContent, chunks_of
 from engine.model.runs.working_folder import FolderChanges
 
 NAMES_MAX: Final = 20
-LINE_ENDS_MAX: Final = 8
 REMEDY: Final = (
     "write it to $CHRONOS_FILES or outside the working folder, delete it before the end, or set "
     "fresh: true"
@@ -97,7 +97,7 @@ class FolderRecorder:
         elif problem := name_problem(path):
             self.refuse(path, problem)
         elif self._has_secret(path) or self._has_secret(target):
-            self._withhold(path, is_disposable=is_settings(path))
+            self.refuse(path, HAS_SECRET)
         else:
             self._add(path, Entry(kind=Kind.LINK, target=printable(target)))
 
@@ -111,15 +111,34 @@ class FolderRecorder:
                 touched = structs.replace(earlier, modified_ns=modified_ns)
                 self._layer[path] = structs.replace(touched, replaces=earlier.version)
             return
+        entry = Entry(kind=Kind.FILE, mode=mode, modified_ns=modified_ns)
         if problem := name_problem(path):
             self.refuse(path, problem)
-            return
-        if self._has_secret(path) or self._search.is_in_file(file):
-            self._withhold(path, is_disposable=is_settings(path) or self._is_only_a_secret(file))
-            return
+        elif self._has_secret(path):
+            self.refuse(path, HAS_SECRET)
+        elif not self._search.is_in_file(file):
+            self._store_file(path, file, size, entry)
+        elif is_log(path):
+            self._store_redacted_log(path, file, entry)
+        # Later runs would silently get the earlier version of a file that is already stored.
+        elif path not in self._start.stored and has_only_secrets(file, self._secrets):
+            self.keep(path)
+            self._with_secrets.append(path)
+        else:  # the rest of it may be state, such as a refresh token beside a password
+            self.refuse(path, HAS_SECRET)
+
+    def _store_redacted_log(self, path: str, log: IO[bytes], entry: Entry) -> None:
+        with tempfile.TemporaryFile() as copy:
+            try:
+                copy.writelines(redacted_log(log, self._secrets, self._search))
+            except SecretFound:
+                self.refuse(path, HAS_SECRET)
+            else:
+                self._store_file(path, copy, copy.tell(), entry)
+
+    def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
         file.seek(0)
-        entry = Entry(kind=Kind.FILE, mode=mode, modified_ns=modified_ns)
         if size >= SMALL_BYTES:
             digest = self._save(chunks_of(file))
             self._add(path, structs.replace(entry, digest=digest, size=file.tell()))
@@ -152,23 +171,6 @@ class FolderRecorder:
 
     def _has_secret(self, text: str) -> bool:
         return redact(text, self._secrets) != text
-
-    def _is_only_a_secret(self, file: IO[bytes]) -> bool:
-        """Return whether a file is what `echo "$SECRET" > file` writes."""
-        values = {secret.strip().encode(errors="replace") for secret in self._secrets}
-        file.seek(0)
-        content = file.read(max(map(len, values)) + LINE_ENDS_MAX)
-        return not file.read(1) and content.strip() in values
-
-    def _withhold(self, path: str, *, is_disposable: bool) -> None:
-        """Leave out a file with a secret if no later run can miss it, and otherwise fail."""
-        # Later runs would silently get the earlier version of a file that is already stored.
-        is_new = path not in self._start.stored
-        if is_log(path) or (is_disposable and is_new):
-            self.keep(path)
-            self._with_secrets.append(path)
-        else:
-            self.refuse(path, HAS_SECRET)
 
     def _add(self, path: str, entry: Entry) -> None:
         entry = structs.replace(entry, code_digest=self._start.code_digest(path))

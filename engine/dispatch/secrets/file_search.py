@@ -14,10 +14,10 @@ from base64 import b64encode
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
 from typing import IO, Final
+from urllib.parse import unquote
 
 from engine.dispatch.secrets.secret_matcher import (
     SECRET_MIN,
-    WRAPPED_MIN,
     SecretMatcher,
     passwords_in,
 )
@@ -26,6 +26,8 @@ from engine.files.unpacking.signatures import Unsearchable, format_of
 from engine.files.unpacking.unpacker import Unpacker
 
 WORDS_COMPARED: Final = 3
+BASE64_MIN: Final = 8
+"""The bytes of the shortest secret whose Base64 form does not occur by chance."""
 ESCAPED_BYTES_MAX: Final = 16
 """How long one character can become by escapes or by indentation."""
 _WORD: Final = re.compile(rb"[A-Za-z0-9]+")
@@ -44,7 +46,9 @@ class FileSearch:
     """
 
     def __init__(self, secrets: Iterable[str]):
-        stripped = {text.strip() for secret in secrets for text in (secret, *passwords_in(secret))}
+        secrets = tuple(secrets)
+        passwords = [password for secret in secrets for password in passwords_in(secret)]
+        stripped = {text.strip() for text in (*secrets, *passwords, *map(unquote, passwords))}
         texts = {text for text in stripped if len(text) >= SECRET_MIN}
         self._forms = {form for text in texts for form in _literal_forms(text)}
         self._words = [
@@ -120,13 +124,14 @@ def _literal_forms(text: str) -> Iterator[bytes]:
     """Yield a secret as it is, and in the forms that `SecretMatcher` would miss."""
     xml = html.escape(text, quote=False)
     quoted = xml.replace('"', "&quot;")
-    escaped = text.replace('"', '""'), xml, quoted, quoted.replace("'", "&apos;"), html.escape(text)
-    yield from (form.encode(errors="replace") for form in (text, *escaped))
+    escaped = xml, quoted, quoted.replace("'", "&apos;"), html.escape(text)
+    doubled = (text.replace(character, 2 * character) for character in "\"'%")  # CSV, YAML and INI
+    yield from (form.encode(errors="replace") for form in (text, *escaped, *doubled))
     yield text.encode("utf-16-le", "replace")
     if lines := _KEY_LINE.findall(text):  # the first lines of different keys can be equal
         yield lines[len(lines) // 2].strip().encode()
     data = text.encode(errors="replace")
-    if len(data) >= WRAPPED_MIN:
+    if len(data) >= BASE64_MIN:
         for start in range(3):  # the secret can begin at any byte of a group of three
             rest = data[start:]
             yield b64encode(rest[: len(rest) - len(rest) % 3])

@@ -7,6 +7,7 @@ without whitespace, which covers changed line endings, indentation and wrapping.
 
 from __future__ import annotations
 
+import json
 import re
 from base64 import b64encode, urlsafe_b64encode
 from collections.abc import Iterable, Iterator
@@ -15,7 +16,7 @@ from urllib.parse import unquote
 
 from engine.core.ranges import merge_spans
 from engine.dispatch.secrets.text_views import TextView
-from engine.model.credentials.redaction import redacted_body, redacted_url
+from engine.model.credentials.redaction import is_sensitive, redacted_body, redacted_url
 
 type Span = tuple[int, int]
 
@@ -38,6 +39,14 @@ _ESCAPE_REST: Final = re.compile(r"[\\%u0-9a-fA-F\udc00-\udfff\ufffd]*[nrt]?")
 _PASSWORD: Final = re.compile(
     r"://[^\s/:]*:([^\s/]+)@|(?:^|[\s?&;])(?:password|pwd)=(?:'([^']+)'|([^\s&;]+))", re.IGNORECASE
 )
+_JSON_FIELD: Final = re.compile(
+    r'"([\w -]+)"\s*:\s*("(?:[^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})+")'
+)
+_SETTING_LINE: Final = re.compile(
+    r"""(?m)^[ \t]*(?:export +)?([\w.-]+) *[=:] *["']?([^\s"']+)["']?[ \t\r]*$"""
+)
+_NO_PASSWORD: Final = re.compile(r".{0,7}|[a-z_ -]+|(\w+://|[/$]|\{\{).*", re.DOTALL)
+"""Matches the values of settings that are short, names, URLs, paths or placeholders."""
 _WEB_URL: Final = re.compile(r"https?://(?:([^\s/@:]*)@)?[^\s/?]*(\S*)", re.IGNORECASE)
 _HEXADECIMAL: Final = re.compile(r"(?=.*[a-f])[0-9a-f-]+", re.IGNORECASE)
 _WORD_BOUNDARY: Final = re.compile(r"[a-z](?=[A-Z0-9])|[A-Z](?=[0-9])|[0-9](?=[A-Za-z])")
@@ -143,9 +152,10 @@ class SecretMatcher:
 
 
 def passwords_in(secret: str) -> Iterator[str]:
-    """Yield the passwords and tokens in a URL or connection string. Programs print them alone.
+    """Yield the passwords and tokens in a URL, connection string or file of settings.
 
-    One that is also another part of it, such as the user's name, is an ordinary word in a log.
+    Programs print them alone. One that is also another part of a URL, such as the user's name, is
+    an ordinary word in a log.
 
     >>> [*passwords_in("postgresql://etl:s3cr%40t@db/shop"), *passwords_in("host=db password=abcd")]
     ['s3cr%40t', 'abcd']
@@ -153,6 +163,8 @@ def passwords_in(secret: str) -> Iterator[str]:
     []
     >>> [*passwords_in("https://example.com/incoming-webhooks/T01/x7Kq9mPz2LwR8vNc?wait=true")]
     ['x7Kq9mPz2LwR8vNc']
+    >>> [*passwords_in('{"replication_key": "updated_at", "api_key": "x7Kq9mPz"}')]
+    ['x7Kq9mPz']
     """
     if url := _WEB_URL.fullmatch(secret.strip()):
         yield from filter(_is_token, re.split("[/?&=#;]", f"{url[1] or ''}/{url[2]}"))
@@ -160,6 +172,11 @@ def passwords_in(secret: str) -> Iterator[str]:
         password = match[match.lastindex or 0]
         if secret.count(password) == 1:
             yield password
+    fields = [(name, json.loads(value)) for name, value in _JSON_FIELD.findall(secret)]
+    lines = _SETTING_LINE.findall(secret) if "\n" in secret.strip() else []
+    for name, value in (*fields, *lines):
+        if is_sensitive(name) and not _NO_PASSWORD.fullmatch(value):
+            yield value
 
 
 def _is_token(part: str) -> bool:
@@ -177,6 +194,8 @@ def _plain_forms(secret: str) -> set[str]:
         # As shells write it in single quotes, for `set -x` or `export -p`.
         secret.replace("'", "'\\''"),
         re.sub("'+", lambda quotes: f"'\"{quotes[0]}\"'", secret),
+        secret.replace("'", "''"),  # as in YAML and SQL
+        secret.replace("%", "%%"),  # as in INI files
         # Recorded steps have been redacted by field name already, which may alter the secret.
         redacted_body(secret),
         redacted_url(secret),

@@ -194,17 +194,46 @@ SECRET = {"env": {"TOKEN": "${secret:t}"}, "secrets": {"default/t": "s3cr3t-t0k3
 @pytest.mark.parametrize(
     ("line", "name"),
     [
-        ("echo $TOKEN | gzip >", "login.gz"),
         ("echo $TOKEN >", "sa.json"),
         ("echo password: $TOKEN >", "profiles.yml"),
         ("echo KEY=$TOKEN >", ".env"),
-        ("echo used $TOKEN >", "etl.log"),
     ],
 )
 async def test_a_file_that_passes_a_secret_to_a_program_is_left_out(machine, line, name):
     ran = await machine.run(f"{line} {name}; touch other", **SECRET)
     assert (ran.storage_error, name in ran.report.warnings[0]) == ("", True)
     assert await machine.output(SHOW) == "./main.sh ./other"
+
+
+async def test_a_json_secret_that_a_program_has_formatted_is_left_out(machine):
+    secret = SECRET | {"secrets": {"default/t": '{"private_key": "s3cr3t-t0k3n"}'}}
+    ran = await machine.run("echo \"$TOKEN\" | tr -d ' ' > sa.json", **secret)
+    assert (ran.storage_error, "sa.json" in ran.report.warnings[0]) == ("", True)
+
+
+@pytest.mark.parametrize("lines", [1, 60_000])
+async def test_a_log_lasts_with_its_secrets_redacted(machine, lines):
+    line = f'yes "Login: $TOKEN, $(printf $TOKEN | base64), 2 rows" | head -{lines} > a.log'
+    assert (await machine.run(line, **SECRET)).storage_error == ""
+    assert await machine.output("uniq -c a.log") == f"{lines} Login: ***, ***, 2 rows"
+
+
+@pytest.mark.parametrize(
+    ("secret", "written"),
+    [
+        ("#pa'ssw0rd", "password: '#pa''ssw0rd'"),
+        ("pa%ssw0rd", "password = pa%%ssw0rd"),
+        ("postgres://ann:pa%3Assw0rd@db/shop", "db:5432:shop:ann:pa\\:ssw0rd"),
+        ('{"api_key": "passw0rd"}', '{"start": 7, "api_key": "passw0rd"}'),
+        ("target: dev\n  password: passw0rd\n", "target: prod\n  password: passw0rd\n"),
+        ("HOST=dev\nAPI_KEY='passw0rd'", "HOST=prod\nAPI_KEY='passw0rd'"),
+        ("passw0rd1234", '{"auth": "ZXRsOnBhc3N3MHJkMTIzNA=="}'),
+    ],
+)
+async def test_a_part_of_a_secret_and_its_escaped_forms_are_found(machine, secret, written):
+    machine.deploy({"written": written})
+    ran = await machine.run("cp written settings", **SECRET | {"secrets": {"default/t": secret}})
+    assert (ran.folder, "one of the run's secrets" in ran.storage_error) == (None, True)
 
 
 @pytest.mark.parametrize(
@@ -220,6 +249,8 @@ async def test_a_file_that_passes_a_secret_to_a_program_is_left_out(machine, lin
         "history.yaml",
         "accounts.json",
         ".git/config",
+        "token.json",
+        "app.conf",
     ],
 )
 async def test_a_secret_in_any_other_file_fails_the_run(machine, name):
