@@ -44,9 +44,9 @@ def _check_histories(nodes: Cluster) -> None:
     wait_for(nodes.settled, what="all nodes at the same index")
     rows = [node.executions() for node in nodes.up()]
     for row in rows[0]:
-        # A fire time that was due while its job was being disabled is superseded.
-        decided = row["reason"].startswith("superseded: the job was")
-        assert row["status"] == "success" or (row["status"] == "skipped" and decided), row
+        # Disabling a job supersedes a due fire time, and ends a run that an election interrupts.
+        was_stopped = "the job was disabled" in row["reason"] or "job is disabled" in row["reason"]
+        assert row["status"] == "success" or was_stopped, row
     ids = Counter(row["id"] for row in rows[0])
     assert max(ids.values()) == 1
     for history in rows[1:]:
