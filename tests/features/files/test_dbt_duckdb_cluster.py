@@ -8,6 +8,8 @@ from tests.kit.projects import Project, nodes_with_commands
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
 
+DAYS_AGO = (6, 5, 4, 3, 2)
+"""Yesterday is left out, because it cannot run before the template's time of day."""
 FILES = {
     "pyproject.toml": """
         [project]
@@ -37,15 +39,15 @@ def test_an_incremental_model_has_each_night_once_although_one_failed_halfway(tm
         template = {"template": "data-pipeline/dbt-build", "version": "2.0.0"}
         document = {"kind": "job", "name": "dbt", "code": ".", "covers": "previous-day", **template}
         statuses = []
-        for ago, pool in zip((5, 4, 3, 2, 1), "ababa", strict=True):
-            feed.write_text("broken\n" if ago == 3 else "fine\n")
+        for ago, pool in zip(DAYS_AGO, "ababa", strict=True):
+            feed.write_text("broken\n" if ago == 4 else "fine\n")
             project.apply(document | {"values": {"worker_labels": f"pool={pool}"}})
             project.try_ctl("job", "run", "dbt", "--date", day(ago), "--wait", "10m")
             statuses.append(project.latest("dbt")["status"])
         assert statuses == ["success", "success", "failed", "success", "success"]
-        project.repair("dbt", "--date", day(3))
+        project.repair("dbt", "--date", day(4))
         project.ctl("job", "folder", "dbt", "--to", tmp_path / "saved")
     assert [path.name for path in (tmp_path / "saved").iterdir()] == ["shop.duckdb"]
     with duckdb.connect(tmp_path / "saved" / "shop.duckdb") as warehouse:
         nights = warehouse.sql("SELECT day FROM nights ORDER BY day").fetchall()
-    assert nights == [(day(ago),) for ago in (5, 4, 3, 2, 1)]
+    assert nights == [(day(ago),) for ago in DAYS_AGO]
