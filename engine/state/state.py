@@ -253,6 +253,12 @@ class State:
         """The rules of the current or latest entry. Below level 4, use `Context.rules`."""
         return rules_at(self.level)
 
+    def add_upgrade_notice(self, job: Job, behavior: str) -> None:
+        """Record one more behavior that a migration has taken from a job."""
+        earlier = self.upgrade_notices.get(job.id)
+        behaviors = dict.fromkeys((*(earlier.behaviors if earlier else ()), behavior))
+        self.upgrade_notices[job.id] = UpgradeNotice(job.version, tuple(behaviors))
+
     def expiry_cutoff(self, age_us: int) -> Instant:
         """Return the time before which records are older than `age_us` and may expire.
 

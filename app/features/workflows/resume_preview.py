@@ -41,13 +41,11 @@ def preview_steps(graph: Graph, done: Checkpoint, reasons: Mapping[str, str]) ->
 
 def _is_reached(graph: Graph, name: str, results: Mapping[str, Step]) -> bool:
     edges = [
-        edge._replace(when="success")
-        if edge.when in ("true", "false") and not results[edge.node].output
-        else edge
+        edge._replace(when="success") if edge.is_branch and not results[edge.node].output else edge
         for edge in graph.before.get(name, ())
     ]
     join = graph.nodes[name].condition
-    return not edges or evaluate_join(join, edges, results).status is StepStatus.READY
+    return not edges or evaluate_join(graph, join, edges, results).status is StepStatus.READY
 
 
 def _inherited_reason(graph: Graph, follows: list[str]) -> str:

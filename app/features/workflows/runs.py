@@ -115,7 +115,7 @@ def _infer_unrecorded_steps(
                 "error": "",
             }
         elif not node.compensates:
-            step = evaluate_join(node.condition, edges, resolved) if edges else _FIRST
+            step = evaluate_join(graph, node.condition, edges, resolved) if edges else _FIRST
             if step.status is StepStatus.READY:
                 step = _PASSED if is_instant_step(node) else _NOT_REACHED
             resolved[name] = step

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from itertools import chain
 from typing import Final, NamedTuple
@@ -82,6 +82,11 @@ class AdjacentStep(NamedTuple):
 
     node: str
     when: str
+
+    @property
+    def is_branch(self) -> bool:
+        """Whether the edge is one of the two branches of a condition."""
+        return self.when in ("true", "false")
 
 
 class Graph:
@@ -179,6 +184,26 @@ class Graph:
         return self.with_descendants(
             edge.node for name in nodes for edge in self.after.get(name, ())
         )
+
+
+IncomingEdges = Mapping[str, Sequence[AdjacentStep]]
+
+
+def bypasses(before: IncomingEdges, guard: AdjacentStep, edge: AdjacentStep) -> set[AdjacentStep]:
+    """Return the branches on which `edge` reaches a step instead of the edge `guard`.
+
+    With `ok -> publish: true`, `ok -> review: false` and `review -> publish`, the last edge
+    bypasses the first on the branch `false` of `ok`.
+    """
+    own = _branches_to(before, guard)
+    conditions = {branch.node for branch in own}
+    return {branch for branch in _branches_to(before, edge) - own if branch.node in conditions}
+
+
+def _branches_to(before: IncomingEdges, edge: AdjacentStep) -> set[AdjacentStep]:
+    """Return the `true` and `false` edges on all paths that end with an incoming edge."""
+    edges = reachable([edge], lambda later: before.get(later.node, ()))
+    return {earlier for earlier in edges if earlier.is_branch}
 
 
 def _referenced_steps(nodes: Iterable[str], expressions: str) -> frozenset[str]:

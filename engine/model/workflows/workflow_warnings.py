@@ -31,7 +31,6 @@ def workflow_warnings(
     graph = Graph(steps)
     return [
         *_waits_beyond_timeout(graph, spec.timeout_us),
-        *_bypassed_conditions(graph),
         *_guarantee_not_inherited(spec, graph),
         *_cleanup_without_undoes(graph),
         *_shared_run_id(graph),
@@ -152,20 +151,3 @@ def _waits_beyond_timeout(graph: Graph, timeout_us: int) -> Iterator[Problem]:
 def _wait_us(node: Node) -> int:
     field = {"delay": "duration", "approval": "timeout"}.get(node.type, "")
     return parse_duration(node.config[field]) if field and node.config.get(field) else 0
-
-
-def _bypassed_conditions(graph: Graph) -> Iterator[Problem]:
-    """Warn about steps after a `true` or `false` edge that another edge starts regardless."""
-    for condition, edges in graph.after.items():
-        guarded = [edge for edge in edges if edge.when in ("true", "false")]
-        joins = [edge for edge in guarded if len(graph.before[edge.node]) > 1]
-        branches = graph.with_descendants([condition]) if joins else set()
-        for step, result in joins:
-            other_edges = (edge for edge in graph.before[step] if edge.node not in branches)
-            if bypass := next((edge.node for edge in other_edges if edge.when != "failure"), None):
-                reason = (
-                    f"step {step} runs after {bypass} even if the condition {condition} "
-                    f"is not {result}"
-                )
-                hint = f"to guard it, replace {bypass} -> {step} with {bypass} -> {condition}"
-                yield Problem("edges", reason, hint)

@@ -16,6 +16,7 @@ from engine.core.durations import format_duration
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.migrations.behaviors import Behavior
 from engine.state.migrations.slurm_scripts import EDITED_SLURM_SCRIPT
+from engine.state.migrations.stricter_starts import GUARDED_STEP
 from engine.state.state import State, UpgradeNotice
 
 CHANGES: Final[dict[str, str]] = {
@@ -28,6 +29,9 @@ CHANGES: Final[dict[str, str]] = {
     EDITED_SLURM_SCRIPT: (
         "files beside its code should now last, but its edited Slurm script deletes them, so take "
         "the template's script again"
+    ),
+    GUARDED_STEP: (
+        "a step is skipped if its true or false edge is not taken, whatever else leads to it"
     ),
 }
 """What changes for a job that loses a behavior without an equivalent."""

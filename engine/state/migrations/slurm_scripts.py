@@ -12,7 +12,7 @@ from typing import Any, Final
 from msgspec import structs
 
 from engine.model.jobs.job import Job, JobSpec
-from engine.state.state import State, UpgradeNotice
+from engine.state.state import State
 
 EDITED_SLURM_SCRIPT: Final = "edited_slurm_script"
 """The notice for a job whose script cannot be repaired."""
@@ -61,9 +61,7 @@ def repair_slurm_scripts(state: State) -> None:
     for key, stored in state.jobs.items():
         job = state.jobs[key] = _repaired_job(stored)
         if any(_DELETION in _script_of(part) for part in job.spec.parts):
-            earlier = state.upgrade_notices.get(key)
-            behaviors = (*(earlier.behaviors if earlier else ()), EDITED_SLURM_SCRIPT)
-            state.upgrade_notices[key] = UpgradeNotice(job.version, behaviors)
+            state.add_upgrade_notice(job, EDITED_SLURM_SCRIPT)
     for key, versions in state.former.items():
         state.former[key] = tuple(map(_repaired_job, versions))
 

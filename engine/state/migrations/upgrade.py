@@ -10,6 +10,7 @@ from engine.state.migrations.former_queries import save_former_queries
 from engine.state.migrations.incidents import convert_incidents
 from engine.state.migrations.slurm_scripts import repair_slurm_scripts
 from engine.state.migrations.stored_jobs import convert_stored_jobs, mark_stored_jobs
+from engine.state.migrations.stricter_starts import note_stricter_starts
 from engine.state.state import State
 
 
@@ -25,6 +26,7 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
     if rules.has_only_current_records and not state.rules.has_only_current_records:
         remove_compatibility(state)
         repair_slurm_scripts(state)
+        note_stricter_starts(state)
         _convert_queries(state)
         save_former_queries(state)
         convert_incidents(state)

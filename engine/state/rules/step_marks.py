@@ -82,10 +82,10 @@ def apply_mark(state: State, event: StepSettled, mark: StepMark) -> None:
         output=mark.output,
     )
     if flow.steps[node].status not in FINAL:
-        set_step(flow, graph, node, step)
+        set_step(flow, graph, node, step, state.rules)
     elif run.status is Status.RUNNING:
         _reopen(flow, graph, node)
-        set_step(flow, graph, node, step)
+        set_step(flow, graph, node, step, state.rules)
     else:  # the next attempt reuses it
         flow.steps[node] = step
         flow.items.pop(node, None)

@@ -2,7 +2,7 @@
 
 Whether a step starts depends on how its predecessors ended. Each edge is taken, not taken, or
 blocked. It is blocked if its step failed where success was required, or was skipped because another
-step failed.
+step failed. A `true` or `false` edge that is not taken also guards its step against the others.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from engine.model.workflows.workflow import (
     Graph,
     Step,
     StepStatus,
+    bypasses,
     graph_of,
     is_instant_step,
 )
@@ -68,7 +69,7 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0
     flow.left = {name: len(before) for name, before in graph.before.items()}
     for name in graph.first:
-        set_step(flow, graph, name, _initial_step(flow, graph, name, at))
+        set_step(flow, graph, name, _initial_step(flow, graph, name, at), state.rules)
     charge_flow(state, execution.id)
 
 
@@ -83,7 +84,7 @@ def _initial_step(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
     return _READY
 
 
-def set_step(flow: Flow, graph: Graph, name: str, step: Step) -> None:
+def set_step(flow: Flow, graph: Graph, name: str, step: Step, rules: Rules) -> None:
     """Mark a step as finished or ready, and propagate that to the steps that follow it."""
     changed = [(name, step)]
     while changed:  # not recursive: a chain may exceed the recursion limit
@@ -105,7 +106,8 @@ def set_step(flow: Flow, graph: Graph, name: str, step: Step) -> None:
             flow.left[after.node] -= 1
             # A step that waited for any one of several predecessors may already have started.
             if after.node not in flow.steps:
-                fate = _evaluate_successor(flow, graph, after.node, AdjacentStep(name, after.when))
+                over = AdjacentStep(name, after.when)
+                fate = _evaluate_successor(flow, graph, after.node, over, rules)
                 if fate is _READY:
                     fate = _initial_step(flow, graph, after.node, step.ended_us)
                 if fate is not None:
@@ -128,19 +130,51 @@ def _retain_output(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
     return structs.replace(step, status=StepStatus.FAILED, output="", error=error)
 
 
-def _evaluate_successor(flow: Flow, graph: Graph, name: str, over: AdjacentStep) -> Step | None:
+def _evaluate_successor(
+    flow: Flow, graph: Graph, name: str, over: AdjacentStep, rules: Rules
+) -> Step | None:
     """Return a step's state after a predecessor has ended, or None if it waits for others."""
     join, is_last = graph.nodes[name].condition, not flow.left[name]
     if join.startswith("all") and not is_last:
         return None
-    step = evaluate_join(join, graph.before[name] if is_last else [over], flow.steps)
+    edges = graph.before[name] if is_last else [over]
+    if rules.conditions_guard_steps:
+        step = evaluate_join(graph, join, edges, flow.steps)
+    else:
+        step = _join_without_guards(join, edges, flow.steps)
     return step if is_last or step is _READY else None
 
 
 def evaluate_join(
-    join: str, edges: Sequence[AdjacentStep], steps_by_name: Mapping[str, Step]
+    graph: Graph, join: str, edges: Sequence[AdjacentStep], steps: Mapping[str, Step]
 ) -> Step:
     """Return whether a step is ready or skipped, given its finished predecessors."""
+    guards = [
+        edge for edge in edges if edge.is_branch and _edge_state(steps[edge.node], edge) is None
+    ]
+    others = [edge for edge in edges if edge not in guards]
+    step = _join_without_guards(join, others, steps)
+    if step is not _READY or join.startswith("any"):
+        return step
+    is_free = all(_is_bypassed(graph, guard, others, steps) for guard in guards)
+    return _READY if is_free else _SKIPPED
+
+
+def _is_bypassed(
+    graph: Graph, guard: AdjacentStep, edges: Sequence[AdjacentStep], steps: Mapping[str, Step]
+) -> bool:
+    """Return whether the branch that a condition took instead has led to the same step."""
+    return any(
+        branch.node in steps and steps[branch.node].output == branch.when
+        for edge in edges
+        if _edge_state(steps[edge.node], edge) is not None
+        for branch in bypasses(graph.before, guard, edge)
+    )
+
+
+def _join_without_guards(
+    join: str, edges: Sequence[AdjacentStep], steps_by_name: Mapping[str, Step]
+) -> Step:
     steps = [steps_by_name[edge.node] for edge in edges]
     if join.endswith("complete"):
         begins = any(step.status is not StepStatus.SKIPPED or step.error for step in steps)
@@ -216,7 +250,7 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
             output=output,
             error="" if status is StepStatus.SUCCESS else error,
         )
-        set_step(flow, graph, part.node, step)
+        set_step(flow, graph, part.node, step, state.rules)
         return
     items = flow.items[part.node]
     items.open.pop(part.item, None)
@@ -232,6 +266,7 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
             graph,
             part.node,
             _finish_fan_out(flow.steps[part.node], items, event.completed_us),
+            state.rules,
         )
 
 
@@ -284,7 +319,7 @@ def next_step_to_undo(flow: Flow, graph: Graph, rules: Rules) -> str:
     return max(done)[2] if done else ""
 
 
-def start_compensation(flow: Flow, graph: Graph, name: str) -> None:
+def start_compensation(flow: Flow, graph: Graph, name: str, rules: Rules) -> None:
     """Start the compensating step that undoes the step `name`."""
     flow.undone[name] = None
-    set_step(flow, graph, graph.undoing[name], _READY)
+    set_step(flow, graph, graph.undoing[name], _READY, rules)

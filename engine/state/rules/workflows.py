@@ -332,7 +332,8 @@ def spread(state: State, event: StepSpread) -> None:
     graph = graph_of(state.dispatched_version(state.executions[run]))
     reuse_entries(flow, node, is_read=flow.keeps_output(graph, node))
     if values and not flow.items[node].left:
-        set_step(flow, graph, node, Step(status=StepStatus.SUCCESS, ended_us=state.now))
+        done = Step(status=StepStatus.SUCCESS, ended_us=state.now)
+        set_step(flow, graph, node, done, state.rules)
 
 
 @evolves(StepBegun)
@@ -388,7 +389,7 @@ def step_settled(state: State, event: StepSettled) -> None:
         output=settled.output,
         error=settled.error,
     )
-    set_step(flow, graph_of(event.job), settled.node, step)
+    set_step(flow, graph_of(event.job), settled.node, step, state.rules)
     charge(state, settled.run, "outputs", flow.kept)
 
 
@@ -399,4 +400,4 @@ def undone(state: State, event: FlowUndone) -> None:
         state.flows[event.run],
         graph_of(state.dispatched_version(state.executions[event.run])),
     )
-    start_compensation(flow, graph, next_step_to_undo(flow, graph, state.rules))
+    start_compensation(flow, graph, next_step_to_undo(flow, graph, state.rules), state.rules)

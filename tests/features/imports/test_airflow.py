@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from app.features.imports.importers.airflow_graph import SKIPPED
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import ImportOptions, importers
 from app.features.imports.importers.report import (
@@ -21,6 +22,8 @@ from app.features.imports.importers.report import (
     read_source_jobs,
 )
 from engine.core.clock import from_datetime, to_datetime
+from tests.kit.engine.workflows import HTTP, names
+from tests.kit.flows import Flows
 from tests.kit.sizes import sampled
 
 NOW = 1_800_000_000_123_456
@@ -144,6 +147,17 @@ def test_a_dag_that_cannot_run_is_refused(row: dict[str, Any], reason: str) -> N
     (item,) = plan(row)
     assert item.outcome == "refused"
     assert reason in item.source_job.reason
+
+
+@pytest.mark.parametrize(("skipped", "runs"), [("", True), ("a", True), ("ab", False)])
+def test_a_task_after_two_branches_runs_if_one_of_them_ran(skipped: str, runs: bool) -> None:
+    end = task("end", trigger_rule="none_failed_min_one_success")
+    graph = job_of(dag(python_task("a", "end"), python_task("b", "end"), end))["dispatch"]
+    nodes, edges = graph["workflow"]["nodes"], graph["workflow"]["edges"]
+    flows = Flows(lambda name, _run: SKIPPED if name[-1] in skipped else "ok")
+    flows.workflow(nodes | dict.fromkeys(("a", "b", "end"), HTTP), *edges)
+    flows.run()
+    assert ("end" in names(flows)) is runs
 
 
 def test_tasks_and_trigger_rules_become_steps_and_edges() -> None:

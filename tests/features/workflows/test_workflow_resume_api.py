@@ -230,16 +230,12 @@ async def test_an_ambiguous_at_most_once_step_is_repeated_only_by_force(workflow
     assert workflows.called == ["pay"]
 
 
-CHECK = {"type": "condition", "config": {"expression": "false"}}
-GUARDED = {"prep": call("prep"), "ok": CHECK, "drop": call("drop")}
 DELAYS = {name: {"type": "delay", "config": {"duration": "20h"}} for name in "ab"}
 
 
 @pytest.mark.parametrize(
     ("nodes", "edges", "warning"),
     [
-        (GUARDED, ["prep -> drop", "ok -> drop: true"], "runs after prep even if the condition ok"),
-        (GUARDED, ["ok -> prep: false", "prep -> drop", "ok -> drop: true"], ""),
         (DELAYS, ["a -> b"], "but the run times out after 24h"),
         (DELAYS, [], ""),
         (BACKUP | {"unmount": call("unmount")}, BACKUP_EDGES, "unmount names no step"),

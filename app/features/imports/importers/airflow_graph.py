@@ -185,17 +185,22 @@ class _GraphBuilder:
             return
         self._skippable.add(task.id)
         if task.rule == "all_success" and len(upstream) > 1:
-            # Only one edge may lead here, because a step ignores an edge that is not taken.
+            # A step ignores a skipped step before it, so a condition has to test them all.
             condition = ""
             for first in range(0, len(upstream), _TERMS_MAX):
                 condition = self._condition(upstream[first : first + _TERMS_MAX], condition)
             self._add_edge(condition, target, "true")
             return
         for before in upstream:
-            if before in self._in_airflow:
-                self._add_edge(self._condition([before]), target, "true")
-            else:
+            if before not in self._in_airflow:
                 self._add_edge(self._node_ids[before], target, "success")
+            elif task.rule == "none_failed_min_one_success" and len(upstream) > 1:
+                # A false condition right before the task would skip it, although another task ran.
+                branch = self._add_node(f"{self._node_ids[before]}-done", {"type": "join"})
+                self._add_edge(self._condition([before]), branch, "true")
+                self._add_edge(branch, target, "success")
+            else:
+                self._add_edge(self._condition([before]), target, "true")
 
     def _condition(self, task_ids: Sequence[str], previous: str = "") -> str:
         """Return a step that tests that the tasks succeeded, and that `previous` is true."""
