@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 from enum import StrEnum
+from itertools import takewhile
 from typing import Final
 
 from engine.core.clock import SECOND_US, rfc3339
@@ -110,6 +111,7 @@ class _Evidence:
     decided: Sequence[FireTimeDecision]
     job_at_time: JobChange | None
     following: JobChange | None
+    disabling: JobChange | None
     facts: list[Fact] = field(default_factory=list)
     schedule: Schedule | None = None
 
@@ -163,6 +165,7 @@ def explain_fire_time(
         decided=fire_time_decisions(history, job_id, at_us),
         job_at_time=upto[0] if upto else None,
         following=later[-1] if later else None,
+        disabling=_disabling(upto),
     )
     if case.job_at_time is not None:
         case.facts.append(Fact(case.job_at_time.at_us, _describe_change(case.job_at_time)))
@@ -184,6 +187,12 @@ def explain_fire_time(
         return explanation
     summary = f"{explanation.summary}. The job is disabled now, so its schedule starts no runs"
     return replace(explanation, summary=summary)
+
+
+def _disabling(changes: Sequence[JobChange]) -> JobChange | None:
+    """Return the change since which a job has been disabled, of its changes from the newest on."""
+    while_disabled = [*takewhile(lambda change: not change.config.get("enabled"), changes)]
+    return while_disabled[-1] if while_disabled else None
 
 
 def _with_outcome(
@@ -315,11 +324,12 @@ def _explain_not_scheduled(case: _Evidence) -> FireTimeExplanation | None:
         return case.explanation(
             Verdict.NOT_CREATED, f"Did not run: the job did not exist yet{creation}"
         )
-    since = f"since {rfc3339(then.at_us)}, by {then.by}"
     no_run = "Will not run" if case.at_us > case.now_us else "Did not run"
     if then.change == "deleted":
+        since = f"since {rfc3339(then.at_us)}, by {then.by}"
         return case.explanation(Verdict.DELETED, f"{no_run}: the job is deleted {since}")
-    if not then.config.get("enabled"):
+    if case.disabling:
+        since = f"since {rfc3339(case.disabling.at_us)}, by {case.disabling.by}"
         return case.explanation(Verdict.DISABLED, f"{no_run}: the job was disabled {since}")
     if case.schedule is not None and case.schedule.next_after(case.at_us - 1) != case.at_us:
         # The schedule has no fire time here. It may have had one that was moved, closed or cut off.
