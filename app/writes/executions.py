@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from msgspec import UNSET, structs
 
+from app.writes.followed_jobs import check_has_line
 from app.writes.policies import REQUEST_WARNINGS, Policies, PolicyViolationError, add_warning
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job, needs_upstream_outputs, values_not_stored
@@ -465,6 +466,7 @@ class Executions:
             job = self._view.requested_version(
                 known_job(self._view, command.job_id), command.version
             )
+            check_has_line(self._view, job, "id")
             if job.spec.declared_inputs and self._view.cipher:  # a default may be sensitive
                 await self._view.cipher.ensure_key()
             change = await asyncio.to_thread(self._request, job, command)

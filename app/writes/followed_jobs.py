@@ -62,13 +62,19 @@ def check_creation(view: View, spec: JobSpec, actor: str) -> None:
         raise InvalidDocument([Problem("tags", reason, hint)])
 
 
+def check_has_line(view: View, job: Job, field: str) -> None:
+    """Raise `Refused` for a job whose line was removed, because its command must not run again."""
+    if _is_retired(view, job):
+        reason = f"the line of {job.name} was removed from {followed_file(view, job)}"
+        raise Refused("CONFLICT", reason, (Problem(field, reason, "put the line back there"),))
+
+
 def check_edit(view: View, job: Job, spec: JobSpec, actor: str, *, enabled: bool) -> None:
     """Raise `Refused` if an edit would make a job differ from the line that it follows."""
     if actor.startswith(CRONTAB_PREFIX):
         return
-    if enabled and not job.enabled and _is_retired(view, job):
-        reason = f"the line of {job.name} was removed from {followed_file(view, job)}"
-        raise Refused("CONFLICT", reason, (Problem("enabled", reason, "put the line back there"),))
+    if enabled and not job.enabled:
+        check_has_line(view, job, "enabled")
     if followed_machine(view, job):
         old, new = line_fields(job.spec), line_fields(spec)
         if field := next((name for name in old if old[name] != new[name]), ""):
