@@ -8,6 +8,7 @@ from msgspec import field
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
+from engine.model.jobs.job import Job
 
 CRONTAB_PREFIX: Final = "crontab:"
 """The prefix of the actor name under which the changes of a machine's crontabs are written."""
@@ -27,7 +28,8 @@ class CrontabStatus(Record, frozen=True, kw_only=True):
     Attributes:
         jobs: the file of each job whose line exists.
         removed: since when each of the other jobs has had no line.
-        disabled: those of them that were disabled for that reason, and not by a user.
+        disabled: the jobs that were disabled for that reason, or because the machine was given
+            back to cron, and not by a user.
         changed_files: the crontabs that differ from their copy, if they are not followed.
     """
 
@@ -37,6 +39,11 @@ class CrontabStatus(Record, frozen=True, kw_only=True):
     problems: tuple[CrontabProblem, ...] = ()
     changed_files: tuple[str, ...] = ()
     is_cron_running: bool = False
+
+    def is_disabled_by_user(self, job: Job) -> bool:
+        """Return whether a job is one of the machine's, and a user has disabled it."""
+        is_known = job.id in self.jobs or job.id in self.removed
+        return is_known and not job.enabled and job.id not in self.disabled
 
 
 class Adoption(Record, frozen=True, kw_only=True):

@@ -295,6 +295,9 @@ def _decide(
         if line is not None:
             return _next_in_line(job, schedule, first, until, now, line)
         policy = job.spec.missed_run_policy
+        # Admission skips the run later if the line's machine turns out to have been down too.
+        if view.runs_after_outage(job) and not _has_fire_on_time(schedule, now, since):
+            policy = MissedRunPolicy.EXECUTE_ONE
         # Of several periods between pauses, `execute_one` catches up only on the latest.
         if policy is MissedRunPolicy.EXECUTE_ONE and _has_unpaused_fire_later(
             pauses, job, schedule, until, now
@@ -305,6 +308,12 @@ def _decide(
     if now < wake:
         return wake
     return [_skip_paused(job, view.fires(job), pause, first, now)], []
+
+
+def _has_fire_on_time(schedule: Schedule, now: Instant, since: Instant) -> bool:
+    """Return whether a fire time has come that is too recent to count as missed."""
+    fire_us = schedule.next_after(since - GRACE_US - 1)
+    return fire_us is not None and fire_us <= now
 
 
 def _plan_missing_pings(

@@ -27,6 +27,8 @@ class LiveRules:
         self.follows_renames_in_texts: Final = level >= 8
         self.has_only_current_records: Final = level >= 8
         self.keeps_deleted_jobs: Final = level >= 8
+        self.runs_lines_after_outages: Final = level >= 8
+        self.remembers_released_machines: Final = level >= 8
         self.conditions_guard_steps: Final = level >= 8
 
 

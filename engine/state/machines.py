@@ -3,6 +3,9 @@
 Other jobs treat workers as a pool, and wait until one has a free slot. Such a job needs no slot,
 follows its `missed_run_policy` while its machine is away, and has that machine's `@reboot`.
 These are defaults, which a worker's own limit and a job's `max_wait` replace.
+
+A followed crontab line is missed only if its machine was down, as under cron. After an absence of
+the nodes or of its worker, its latest fire time runs.
 """
 
 from __future__ import annotations
@@ -43,12 +46,17 @@ def why_missed(state: State, job: Job, run: Execution, at: Instant) -> str:
     ]
     if copies := _copies_at_limit(state, job, workers):
         return f"missed: {copies} earlier runs are still running"
+    is_line = runs_after_outage(state, job)
+    boots = (worker.machine.booted_us for worker in workers if worker.machine)
+    if is_line and any(booted_us > run.scheduled_us for booted_us in boots):
+        return "missed: its machine was down"
     if any(worker.since_us <= run.due_us for worker in workers):
         return ""
     max_wait_us = worker_wait_us(job)
     if max_wait_us and autoscalers_of(state, job):  # they count the runs that wait
         return ""
-    limit_us = max_wait_us or (RESTART_US if policy is MissedRunPolicy.IGNORE else spec.catch_up_us)
+    waits = is_line or policy is not MissedRunPolicy.IGNORE
+    limit_us = max_wait_us or (spec.catch_up_us if waits else RESTART_US)
     is_superseded = policy is not MissedRunPolicy.EXECUTE_ALL and any(
         other.trigger is Trigger.SCHEDULE and other.scheduled_us > run.scheduled_us
         for other in (state.executions[key] for key in state.open_by_job[job.id])
@@ -59,7 +67,18 @@ def why_missed(state: State, job: Job, run: Execution, at: Instant) -> str:
     may_be_excused = state.rules.hands_over_commands or not is_superseded
     if may_be_excused and _spans_restart(state, job, run, at):
         return ""
+    if is_line and is_superseded:
+        return "missed: its worker was away, and only the latest fire time waits"
     return f"missed: its machine was away (missed_run_policy {policy})"
+
+
+def runs_after_outage(state: State, job: Job) -> bool:
+    """Return whether a job is a followed line, and no user has chosen a policy that catches up."""
+    spec = job.spec
+    if not (spec.as_cron and spec.missed_run_policy is MissedRunPolicy.IGNORE):
+        return False
+    adoption = adoption_of(state, job)
+    return adoption is not None and adoption.follows and state.rules.runs_lines_after_outages
 
 
 def _copies_at_limit(state: State, job: Job, workers: list[Worker]) -> int:

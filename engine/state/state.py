@@ -157,6 +157,7 @@ class State:
         records_work: whether `work` has replaced the records of earlier releases, which it does at
             the first entry of level 6. `repairs` is one of those; see `migrations/`.
         adoptions: the machines whose crontabs are watched, by their label `host`.
+        released_adoptions: those that were given back to cron, until they are adopted again.
         folders: the working folders that runs have changed, by job id.
         queries: the saved queries that are not resources yet; empty from level 8 on.
         upgrade_notices: the jobs whose behavior a migration has changed, by job id.
@@ -239,6 +240,7 @@ class State:
     records_work: bool = False
     work: WorkLedger = field(default_factory=WorkLedger)
     adoptions: dict[str, Adoption] = field(default_factory=dict)
+    released_adoptions: dict[str, Adoption] = field(default_factory=dict)
     deleted_jobs: dict[JobId, KeptJob] = field(default_factory=dict)
     folders: dict[JobId, JobFolder] = field(default_factory=dict)
     upgrade_notices: dict[JobId, UpgradeNotice] = field(default_factory=dict)

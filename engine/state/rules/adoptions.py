@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
+from engine.model.adoption import Adoption
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.state.machines import adoption_of
 from engine.state.messages import Accepted, Event, Rejected
@@ -66,9 +67,20 @@ def note_early_exit(state: State, run: Execution, result: AttemptResult) -> Iter
 def changed(state: State, event: AdoptionChanged) -> None:
     """Store or remove the record of an adopted machine."""
     if event.adoption is None:
-        del state.adoptions[event.host]
+        released = state.adoptions.pop(event.host)
+        if state.rules.remembers_released_machines:
+            state.released_adoptions[event.host] = _given_back(state, released)
     else:
         state.adoptions[event.host] = event.adoption
+        state.released_adoptions.pop(event.host, None)
+
+
+def _given_back(state: State, adoption: Adoption) -> Adoption:
+    """Note that the jobs that are still enabled will be disabled for cron, and not by a user."""
+    status = adoption.status
+    jobs = filter(None, map(state.jobs.get, (*status.jobs, *status.removed)))
+    disabled = tuple(sorted(job.id for job in jobs if not status.is_disabled_by_user(job)))
+    return structs.replace(adoption, status=structs.replace(status, disabled=disabled))
 
 
 @evolves(EarlyExitNoted)

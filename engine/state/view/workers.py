@@ -12,7 +12,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution
 from engine.state.broadcast import pinned_worker
 from engine.state.levels import rules_at
-from engine.state.machines import adoption_of
+from engine.state.machines import adoption_of, runs_after_outage
 from engine.state.view.position import BaseView
 from engine.state.worker_registry import Worker
 from engine.state.workers import (
@@ -54,6 +54,14 @@ class WorkerView(BaseView):
     def adoption(self, host: str) -> Adoption | None:
         """Return the adopted machine with this label `host`, or None."""
         return self._state.adoptions.get(host)
+
+    def released_adoption(self, host: str) -> Adoption | None:
+        """Return a machine as it was when it was given back to cron, or None."""
+        return self._state.released_adoptions.get(host)
+
+    def runs_after_outage(self, job: Job) -> bool:
+        """Return whether a job is a followed line, which is missed only if its machine was down."""
+        return runs_after_outage(self._state, job)
 
     def adoption_of(self, job: Job) -> Adoption | None:
         """Return the adopted machine whose crontabs have a job's line, or None."""

@@ -49,7 +49,8 @@ UNFILTERED_MEMBERS = frozenset(
         *("identity", "identities", "rules"),
         # Like `fires_of`, for a job that the caller has already found:
         *("handover", "calendar_handover", "move_to", "original_time", "stalled_run"),
-        "adoption_of",
+        *("adoption_of", "runs_after_outage"),
+        "released_adoption",  # only for adopting a machine, which needs `admin:cluster`
         *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "voter_ids"),
         *("members", "roster", "voter_count"),
         "erased_at",
