@@ -77,6 +77,7 @@ class AlarmCode(StrEnum):
     WORKER_SILENT = "worker_silent", f"{_HELP}#jobs-and-workers"
     CRON_RUNNING = "cron_running", f"{_HELP}#jobs-and-workers"
     CRONTAB_PROBLEM = "crontab_problem", f"{_HELP}#jobs-and-workers"
+    CRONTAB_LINE_HELD = "crontab_line_held", f"{_HELP}#jobs-and-workers"
     CRONTAB_CHANGED = "crontab_changed", f"{_HELP}#jobs-and-workers"
     CRONTABS_NOT_WATCHED = "crontabs_not_watched", f"{_HELP}#jobs-and-workers"
     JOB_NOT_SCHEDULED = "job_not_scheduled", f"{_HELP}#jobs-and-workers"

@@ -115,7 +115,7 @@ def stop_the_cluster(server):
 
 def start_the_cluster(server):
     if server.has_chronos:
-        # A new leader still starts the runs of the last 10 s, so that a failover loses none.
+        # A new leader starts the runs of the last 10 s in any case, so the outage is longer.
         time.sleep(max(0, 15 - time.time() % 60))
         server.machine.output("systemctl start chronos")
         wait_for_worker(server)
@@ -157,8 +157,9 @@ class Period:
 
     Attributes:
         labels: the lines that cron runs, besides those that it runs all month.
-        runner: what runs the lines on the adopted server, or "" if nothing does.
+        runner: what runs the lines on the adopted server.
         only_chronos: the lines that Chronos runs and cron does not.
+        only_cron: the lines that cron runs and Chronos does not.
         boots: how often the servers have been rebooted so far.
         alarms: the alarms about crontabs, or None if there is no node to report them.
     """
@@ -167,6 +168,7 @@ class Period:
     labels: str
     runner: str = "Chronos"
     only_chronos: str = ""
+    only_cron: str = ""
     boots: int = 0
     alarms: tuple[str, ...] | None = ()
 
@@ -178,7 +180,7 @@ class Period:
 
     def labels_when_adopted(self, minute):
         labels = [*self.labels_under_cron(minute), *self.only_chronos.split()]
-        return sorted(labels) if self.runner else []
+        return sorted(label for label in labels if label not in self.only_cron.split())
 
 
 MONTH = (
@@ -199,8 +201,8 @@ MONTH = (
         alarms=(CRON_RUNNING,),
     ),
     Period(purge_delete_and_stop_cron, "backup sync name"),
-    # Difference: nothing runs while the cluster is away, and nothing is made up for.
-    Period(stop_the_cluster, "backup sync meanwhile", runner="", alarms=None),
+    # Difference: the lines run when the cluster is back, except for the one that is new to it.
+    Period(stop_the_cluster, "backup sync meanwhile", only_cron="meanwhile", alarms=None),
     Period(start_the_cluster, "backup sync meanwhile"),
     Period(reboot, "backup sync meanwhile", boots=1),
     Period(
@@ -260,10 +262,10 @@ def live_through(period, plain, adopted):
             time.sleep(1)
 
     wait_until(lambda: len(labels(plain, minute)) >= len(period.labels_under_cron(minute)))
-    wait_until(lambda: len(labels(adopted, minute)) >= len(period.labels_when_adopted(minute)))
-    wait_until(lambda: not period.runner or len(adopted.mails(minute)) >= len(plain.mails(minute)))
     raised = None
     if period.alarms is not None:
+        wait_until(lambda: len(labels(adopted, minute)) >= len(period.labels_when_adopted(minute)))
+        wait_until(lambda: len(adopted.mails(minute)) >= len(plain.mails(minute)))
         wait_until(lambda: alarms(adopted) == period.alarms)
         raised = alarms(adopted)
     return Outcome(minute, raised, [boot_runs(plain), boot_runs(adopted)])
@@ -310,7 +312,7 @@ def test_no_line_runs_twice_in_any_minute(month):
     assert [run for run, count in runs.items() if count > 1] == []
 
 
-@pytest.mark.parametrize("period", [period for period in MONTH if period.runner], ids=str)
+@pytest.mark.parametrize("period", [period for period in MONTH if not period.only_cron], ids=str)
 def test_commands_observe_and_mail_the_same(month, period):
     minute = month.outcomes[period].minute
     plain, adopted = observations(month.plain, minute), observations(month.adopted, minute)
@@ -345,8 +347,8 @@ def test_alarms_come_and_go(month):
     assert raised == {str(period): period.alarms for period in MONTH}
 
 
-@pytest.mark.parametrize("label", ["report", "backup", "shop", "sync"])
-def test_a_line_that_is_changed_or_restored_keeps_its_job(month, label):
+@pytest.mark.parametrize("label", ["backup", "sync"])
+def test_a_line_that_is_rescheduled_or_restored_keeps_its_job(month, label):
     runs = [read_record(record) for record in month.adopted.records() if record.stem == label]
     job_ids = [run["$CHRONOS_JOB_ID"] for run in runs if "$CHRONOS_JOB_ID" in run]
     assert len(job_ids) > 1

@@ -31,8 +31,8 @@ class AdoptedMachine:
     def crontabs(self):
         return msgspec.to_builtins(read_crontabs(self.root))
 
-    async def register(self, users=("root", "*")):
-        machine = {"users": users, "modes": ["host"], "boot_id": self.host}
+    async def register(self, users=("root", "*"), booted_us=0):
+        machine = {"users": users, "modes": ["host"], "boot_id": self.host, "booted_us": booted_us}
         worker = {"session": self.host, "labels": {"host": self.host}, "version": VERSION}
         response = await self.client.put(
             f"/api/v1/workers/{self.host}", json=worker | {"machine": machine}
@@ -65,7 +65,8 @@ class AdoptedMachine:
         return self.view.job(f"default/{name}")
 
     def alarms(self):
-        alarms = adoption_alarms(self.view, self.view.adoption(self.host))
+        adoption, now = self.view.adoption(self.host), self.api_node.clock.now_us()
+        alarms = adoption_alarms(self.view, adoption, now)
         return [(alarm.code, alarm.message) for alarm in alarms]
 
     @contextmanager

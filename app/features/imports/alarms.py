@@ -14,4 +14,4 @@ def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[Alarm]:
         if adoption.namespace in namespaces:
             from app.features.imports.adoption.watching import adoption_alarms  # not at start-up
 
-            yield from adoption_alarms(node.view, adoption)
+            yield from adoption_alarms(node.view, adoption, node.clock.now_us())

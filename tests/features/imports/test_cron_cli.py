@@ -172,3 +172,35 @@ def test_following_begins_only_if_no_line_is_lost(adopt, cron, run, tmp_path, mo
     again = cron("adopt", "--follow")
     assert (again.exit_code, "job enable default/digest" in again.output) == (0, True)
     assert "waiting" not in again.output
+
+
+@pytest.mark.parametrize("options", [(), ("--follow",)])
+def test_lines_that_are_off_are_named_and_stay_off(adopt, cron, run, tmp_path, options):
+    write(tmp_path / "etc/cron.d/shop", "0 1 * * * root invoices\n0 2 * * * root reminders\n")
+    adopt(*options)
+    _, invoices, reminders = sorted(job["name"] for job in jobs(run))
+    run("job", "disable", invoices)
+    run("job", "pause", reminders, "--for", "1d")
+    running = enabled(run)
+    failing = ("--root", str(tmp_path), "--stop-command", "true", "--start-command", "false")
+    assert "Chronos is still in charge" in run("cron", "restore", "--yes", *failing).output
+    assert enabled(run) == running
+    restored = cron("restore").output
+    assert f"default/{invoices} is disabled, but cron will run its line" in restored
+    assert "/etc/cron.d/shop: 0 2 * * * root reminders" in restored
+    preview = cron("adopt", *options, "--dry-run").output
+    assert f"default/{invoices} stays disabled" in preview
+    assert f"default/{reminders} stays paused" in preview
+    assert "1 line can run" in preview
+    assert "cron is still in charge" in adopt(*options, stop="false")
+    assert (cron("adopt", *options).exit_code, enabled(run)) == (0, running)
+
+
+def test_a_disabled_line_that_was_edited_under_cron_is_held(adopt, cron, run, tmp_path):
+    adopt("--follow")
+    run("job", "disable", "digest")
+    cron("restore")
+    write(tmp_path / "etc/crontab", "0 3 * * * www-data /srv/digest 2>&1\n")
+    assert "default/digest-2 stays held" in cron("adopt", "--follow", "--dry-run").output
+    assert cron("adopt", "--follow").exit_code == 0
+    assert "resembles default/digest" in run("status").output

@@ -50,14 +50,14 @@ async def test_a_line_keeps_its_job_through_edits_and_a_removal(machine):
     first = machine.job("shop")
     patched = await machine.client.patch("/api/v1/jobs/default/shop", json={"timeout": "1h"})
     assert patched.is_success
-    await machine.edit(SHOP, "0 4 * * * root nice /srv/dump b\n")
-    assert machine.running() == {"shop": "0 4 * * * nice /srv/dump b"}
+    await machine.edit(SHOP, "0 4 * * * root /srv/dump a\n")
+    assert machine.running() == {"shop": "0 4 * * * /srv/dump a"}
     version = machine.job("shop").version
-    await machine.edit(SHOP, "\n\n0 4 * * * root nice /srv/dump b\n")
+    await machine.edit(SHOP, "\n\n0 4 * * * root /srv/dump a\n")
     assert machine.job("shop").version == version
-    await machine.edit(SHOP, "#0 4 * * * root nice /srv/dump b\n0 0 31 2 * root /srv/never\n")
+    await machine.edit(SHOP, "#0 4 * * * root /srv/dump a\n0 0 31 2 * root /srv/never\n")
     assert (machine.running(), machine.alarms()) == ({}, [])
-    await machine.edit("etc/cron.d/store", "0 4 * * * root nice /srv/dump b\n")
+    await machine.edit("etc/cron.d/store", "0 4 * * * root /srv/dump a\n")
     (job,) = machine.view.jobs()
     assert (job.id, job.enabled, job.spec.timeout_us) == (first.id, True, 3_600_000_000)
     assert job.spec.tags["origin"] == "/etc/cron.d/store"
@@ -81,7 +81,7 @@ async def test_a_line_returns_although_its_removal_was_interrupted(machine, monk
     assert machine.running() == {"shop": "@daily /srv/a"}
 
 
-async def test_lines_with_one_program_keep_their_own_jobs(machine):
+async def test_a_line_has_the_job_with_its_command_or_a_new_one(machine):
     def crontab(*commands):
         return "".join(f"@daily php artisan {command}\n" for command in commands)
 
@@ -94,7 +94,7 @@ async def test_lines_with_one_program_keep_their_own_jobs(machine):
 
     machine.write(ANN, crontab("sync --all", "report --days 3"))
     await machine.adopt()
-    assert await commands_after("report --days 4") == {"report": "report --days 4"}
+    assert await commands_after("report --days 4") == {"ann-artisan": "report --days 4"}
     assert await commands_after("sync --all") == {"sync": "sync --all"}
     assert await commands_after("sync --all", "purge") == {"sync": "sync --all", "purge": "purge"}
 

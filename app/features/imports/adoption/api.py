@@ -12,6 +12,7 @@ from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.imports.adoption.conversion import digests_of
+from app.features.imports.adoption.holds import off_state
 from app.features.imports.adoption.machine import MachineCrontabs
 from app.features.imports.adoption.schemas import (
     AdoptedMachine,
@@ -28,7 +29,7 @@ from app.features.imports.adoption.watching import adoption_alarms
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.clock import rfc3339
-from engine.core.ids import sub_request_id
+from engine.core.ids import Instant, sub_request_id
 from engine.guard.caller import access_of
 from engine.model.adoption import Adoption, CrontabProblem, CrontabStatus
 from engine.state.messages.adoptions import AdoptMachine, NoteCrontabs, ReleaseMachine
@@ -55,12 +56,13 @@ class _Report(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 @needs("job:read")
 async def list_adoptions(request: Request) -> Reply[AdoptedMachines]:
     """List the machines whose crontabs are watched."""
-    view = services_of(request).view
+    services = services_of(request)
+    view, now = services.view, services.clock.now_us()
     adoptions = sorted(view.adoptions(), key=lambda adoption: adoption.host)
-    return fetched(request, {"adoptions": [_document(view, adoption) for adoption in adoptions]})
+    return fetched(request, {"adoptions": [_document(view, each, now) for each in adoptions]})
 
 
-def _document(view: View, adoption: Adoption) -> AdoptedMachine:
+def _document(view: View, adoption: Adoption, now: Instant) -> AdoptedMachine:
     status = adoption.status
     jobs, removed = (
         sorted(f"{job.namespace}/{job.name}" for job in map(view.job, ids) if job)
@@ -78,9 +80,14 @@ def _document(view: View, adoption: Adoption) -> AdoptedMachine:
         "is_cron_running": status.is_cron_running,
         "jobs": jobs,
         "removed_jobs": removed,
+        "switched_off": {
+            f"{job.namespace}/{job.name}": state
+            for job in map(view.job, status.jobs)
+            if job and (state := off_state(view, adoption, job, now))
+        },
         "changed_files": [*status.changed_files],
         "problems": [*map(_problem_document, status.problems)],
-        "alarms": [alarm.message for alarm in adoption_alarms(view, adoption)],
+        "alarms": [alarm.message for alarm in adoption_alarms(view, adoption, now)],
     }
 
 
@@ -118,8 +125,7 @@ async def adopt_machine(
         timezone=body.timezone,
         encoding=body.encoding,
         digests={} if body.follow else dict(digests_of(body.crontabs)),
-        # Whoever repeats a copy has decided what becomes of the jobs without a line.
-        status=earlier.status if earlier and earlier.follows else CrontabStatus(),
+        status=_first_status(node.view, earlier or node.view.released_adoption(host), body, now),
         noted=earlier.noted if earlier else (),
     )
     sync = CrontabSync(node.gate, adoption, body.crontabs, now, takes_over=True, dry_run=dry_run)
@@ -139,9 +145,22 @@ async def adopt_machine(
                 }
                 for synced in result.lines
             ],
+            "switched_off": result.switched_off,
             "problems": [*map(_problem_document, result.problems)],
         }
     )
+
+
+def _first_status(view: View, former: Adoption | None, body: _Adopt, now: Instant) -> CrontabStatus:
+    """Return the status that an adoption begins with, which knows what users have disabled."""
+    if former is None or former.namespace != body.namespace:
+        return CrontabStatus()
+    status = former.status
+    if former.follows and body.follow:
+        return status
+    # Whoever makes or replaces a copy has decided what becomes of the other jobs without a line.
+    jobs = filter(None, map(view.job, (*status.jobs, *status.removed)))
+    return CrontabStatus(removed={job.id: now for job in jobs if status.is_disabled_by_user(job)})
 
 
 def _worker_of(view: View, host: str, body: _Adopt) -> Worker:

@@ -28,7 +28,7 @@ from app.features.imports.adoption.calls import (
 from app.features.imports.adoption.copying import Copying
 from app.features.imports.adoption.daemon import cron_started_us, mark_boot_as_seen
 from app.features.imports.adoption.following import Following
-from app.features.imports.adoption.restoring import jobs_to_disable, releasing
+from app.features.imports.adoption.restoring import jobs_to_disable, lines_that_start, releasing
 from app.features.imports.adoption.switch import (
     CronService,
     check_clock,
@@ -113,7 +113,11 @@ def adopt(
     if is_cron_off and not (running or earlier):
         refuse("cron's service is not running, so neither are these lines; start it first")
     is_adopted = bool(earlier) or (is_cron_off and bool(running & plan.jobs))
-    write(f"{counted(len(plan.lines), 'line')} can run on {host}, in the time zone {zone}")
+    for name, state in sorted(plan.switched_off.items()):
+        remedy = f"chronosctl job {'enable' if state == 'disabled' else 'resume'} {name}"
+        print_warning(f"{name} stays {state}, so its line will not run; to change that: {remedy}")
+    runnable = counted(len(plan.lines) - len(plan.switched_off), "line")
+    write(f"{runnable} can run on {host}, in the time zone {zone}")
     if dry_run:
         return
     confirm("Run them with Chronos, and switch cron off?", yes=yes)
@@ -121,11 +125,14 @@ def adopt(
         _save_channel(client, mail, namespace, dry_run=False)
         last_steps = plan.prepare(client)
         disabled = plan.jobs & imported_jobs(client, host, enabled=False).keys()
-        # Once the machine is adopted, a user may have disabled a job on purpose.
-        left = disabled - plan.new_jobs if is_adopted else set()
+        paused = {name for name, state in plan.switched_off.items() if state == "paused"}
+        # A held job must get its pause before it is enabled, which the adoption does itself.
+        left = plan.switched_off.keys() - paused
+        if is_adopted:  # a machine that is not watched has no record of what users have disabled
+            left |= disabled - plan.new_jobs
         if cron.is_running is None:  # without systemd, an earlier adoption has stopped it
             is_cron_off = is_adopted and cron_started_us(root) is None
-        steps = [*enabling(client, sorted(disabled - left)), *disabling(client, stray)]
+        steps = [*enabling(client, sorted(disabled - left), paused), *disabling(client, stray)]
         switch(
             [*steps, cron.stopping(), *last_steps],
             former="Chronos" if is_cron_off else "cron",
@@ -134,7 +141,8 @@ def adopt(
         write(f"Chronos runs the jobs of {host}, and cron is off")
         write("To go back: chronosctl cron restore")
         plan.finish(client)
-        if still_disabled := sorted(left & imported_jobs(client, host, enabled=False).keys()):
+        unnamed = left - plan.switched_off.keys()
+        if still_disabled := sorted(unnamed & imported_jobs(client, host, enabled=False).keys()):
             print_warning(
                 "these lines do not run, because their jobs are disabled; to change that: "
                 f"chronosctl job enable {' '.join(still_disabled)}"
@@ -208,15 +216,16 @@ def restore(
         for name in sorted(name for name in imported.keys() - jobs if imported[name]["enabled"]):
             print_notice(f"{name} keeps running in Chronos, because cron has no line for it")
         print_notice("cron runs its own files, without the changes that were made in Chronos")
+        for warning in lines_that_start(client, adoption) if adoption else ():
+            print_warning(warning)
         if dry_run:
             return
         confirm("Give them back to cron?", yes=yes)
         if any(imported[name]["schedule"] == "@reboot" for name in imported.keys() & jobs):
             _mark_boot(root)
-        steps = disabling(client, jobs)
-        if adoption:
-            steps.append(releasing(client, adoption))
-        switch([*steps, cron.starting()], former="Chronos")
+        # The release comes first, because it records which jobs were disabled before.
+        steps = [releasing(client, adoption, jobs)] if adoption else []
+        switch([*steps, *disabling(client, jobs), cron.starting()], former="Chronos")
     write(f"cron runs the crontabs of {host} again")
 
 

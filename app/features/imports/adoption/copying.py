@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
@@ -55,6 +56,7 @@ class Copying:
         lines: the lines, once they have been previewed.
         jobs: the jobs of those lines, as `namespace/name`.
         new_jobs: those that did not exist before.
+        switched_off: whether each job that will not run is `disabled`, `paused` or `held`.
     """
 
     def __init__(self, options: AdoptionOptions, *, include_ignored: bool, is_repeated: bool):
@@ -65,6 +67,7 @@ class Copying:
         self._crontabs = read_crontabs(options.root)
         self.lines: list[SourceJob] = []
         self.jobs, self.new_jobs = set[str](), set[str]()
+        self.switched_off: dict[str, str] = {}
 
     def preview(self, client: ApiClient) -> None:
         """Print what becomes of each line, and exit unless all would run as under cron."""
@@ -79,6 +82,9 @@ class Copying:
         print_report(result, Output.TABLE)
         self._check(result)
         report_programs(lookups, self._cron)
+        with suppress(ApiError):  # a machine that cannot be watched has no such record
+            adoption = adopt_machine(client, self._options, self._crontabs, dry_run=True)
+            self.switched_off = adoption["switched_off"]
 
     def prepare(self, client: ApiClient) -> list[Step]:
         """Import the lines as disabled jobs. The switch needs no further step."""

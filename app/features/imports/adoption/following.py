@@ -48,12 +48,13 @@ class Following:
         self._problems: list[Any] = []
         self.lines: list[SourceJob] = []
         self.jobs, self.new_jobs = set[str](), set[str]()
+        self.switched_off: dict[str, str] = {}
 
     def preview(self, client: ApiClient) -> None:
         """Print the job of each line, and exit unless all would run as under cron."""
         options, cron = self._options, read_cron_environment(self._options.root)
         result = adopt_machine(client, options, self._crontabs, dry_run=True)
-        self._problems = result["problems"]
+        self._problems, self.switched_off = result["problems"], result["switched_off"]
         self.jobs = {row["job"] for row in result["lines"]}
         self.new_jobs = {row["job"] for row in result["lines"] if row["action"] == "new"}
         self.lines = convert_crontabs(self._crontabs, _unsaved_adoption(options)).items

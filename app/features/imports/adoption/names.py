@@ -12,7 +12,7 @@ from app.features.imports.importers.crontab.file_kinds import PERIODIC
 from app.features.imports.importers.crontab.job_names import job_name
 from app.features.imports.importers.crontab.lines import Entry
 
-_ANSIBLE_NAME: Final = re.compile(r".*\b(?:Ansible|Puppet Name|Chef Name): (?!None$)(.+)")
+TASK_NAME: Final = re.compile(r".*\b(?:Ansible|Puppet Name|Chef Name): (?!None$)(.+)")
 """Matches the comment by which a configuration tool identifies a line."""
 _DIRECTORY: Final = re.compile(r"cd +\S*/([\w.-]+)/? *(?:&&|;)")
 _SUBCOMMAND: Final = r" +([a-z][a-z_:-]{1,30})(?: |$)"
@@ -25,7 +25,7 @@ def line_names(path: str, owner: str, entries: Sequence[Entry]) -> list[str]:
     names = []
     for entry, program in zip(entries, _distinct_programs(entries), strict=True):
         folder = next((name for name in PERIODIC if name in entry.command), "")
-        if given := _ANSIBLE_NAME.fullmatch(entry.comment):
+        if given := TASK_NAME.fullmatch(entry.comment):
             # Ansible writes the task's name into a comment above the line.
             name = given[1]
         elif folder and job_name(entry.command) == "run-parts":

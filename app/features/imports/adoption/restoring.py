@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -21,6 +22,7 @@ from app.features.imports.adoption.switch import Step
 from app.features.imports.crontab_files import read_crontabs as read_upload
 from app.features.imports.crontab_upload import send_crontabs
 from app.features.imports.importers.crontab.file_kinds import read_path
+from app.features.imports.importers.crontab.origins import recorded_line
 
 
 def jobs_to_disable(
@@ -59,11 +61,25 @@ def _jobs_with_lines(client: ApiClient, host: str, root: Path, jobs: set[str]) -
     return matched
 
 
-def releasing(client: ApiClient, adoption: Any) -> Step:
-    """Return the step that stops the watching of a machine."""
+def lines_that_start(client: ApiClient, adoption: Any) -> Iterator[str]:
+    """Yield a warning for each line that is off in Chronos, because cron knows nothing of that."""
+    states = adoption["switched_off"]
+    for job in client.jobs.list(namespace=adoption["namespace"]) if states else ():
+        name = f"{job['namespace']}/{job['name']}"
+        if not (state := states.get(name)):
+            continue
+        line = f"{job['tags'].get('origin', 'its crontab')}: {recorded_line(job['description'])}"
+        yield f"{name} is {state}, but cron will run its line unless you comment it out: {line}"
+
+
+def releasing(client: ApiClient, adoption: Any, enabled: list[str]) -> Step:
+    """Return the step that stops the watching of a machine, and notes which jobs were off."""
     options = AdoptionOptions(**{name: adoption[name] for name in AdoptionOptions._fields})
     options = options._replace(root=Path(adoption["root"]))
-    return Step(
-        partial(release_machine, client, options.host),
-        lambda: adopt_machine(client, options, read_crontabs(options.root)),
-    )
+
+    def undo() -> None:
+        for name in enabled:  # the release disables followed jobs
+            client.jobs.enable(name)
+        adopt_machine(client, options, read_crontabs(options.root))
+
+    return Step(partial(release_machine, client, options.host), undo)

@@ -36,6 +36,8 @@ class AdoptedMachine(ResponseModel):
     """The jobs whose lines exist, as `namespace/name`."""
     removed_jobs: list[str]
     """The jobs whose lines were removed."""
+    switched_off: dict[str, Literal["disabled", "paused", "held"]]
+    """The jobs whose lines exist but do not run, each with the reason."""
     changed_files: list[str]
     """The crontabs that differ from their copy, if they are not followed."""
     problems: list[LineProblem]
@@ -75,6 +77,8 @@ class AdoptionResult(ResponseModel):
     """The lines of an adopted machine that run, and the problems of the others."""
 
     lines: list[AdoptedLine]
+    switched_off: dict[str, Literal["disabled", "paused", "held"]]
+    """The jobs whose lines stay off, each with the reason."""
     problems: list[LineProblem]
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from datetime import datetime
 from functools import partial
 from typing import Final, NamedTuple
@@ -112,16 +112,24 @@ def check_clock(client: ApiClient) -> None:
         refuse(f"the cluster's clock is {cluster_s - before_s:+.0f} s from this one; correct that")
 
 
-def _enable(client: ApiClient, name: str) -> None:
+def _enable(client: ApiClient, name: str, *, may_be_paused: bool) -> None:
     job = client.jobs.enable(name)
-    if job.get("paused") or job.get("needs_review") or job.get("suspended_reason"):
+    is_paused = job.get("paused") and not may_be_paused
+    if is_paused or job.get("needs_review") or job.get("suspended_reason"):
         raise SwitchFailed(
             f"{name} is paused, suspended or not approved; see chronosctl status {name}"
         )
 
 
-def enabling(client: ApiClient, jobs: Iterable[str]) -> list[Step]:
-    return [Step(partial(_enable, client, job), partial(client.jobs.disable, job)) for job in jobs]
+def enabling(client: ApiClient, jobs: Iterable[str], paused: Collection[str]) -> list[Step]:
+    """Return the steps that enable jobs. The user knows that those in `paused` will not run yet."""
+    return [
+        Step(
+            partial(_enable, client, job, may_be_paused=job in paused),
+            partial(client.jobs.disable, job),
+        )
+        for job in jobs
+    ]
 
 
 def disabling(client: ApiClient, jobs: Iterable[str]) -> list[Step]:

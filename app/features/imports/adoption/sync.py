@@ -20,8 +20,16 @@ from app.features.imports.adoption.conversion import (
     digests_of,
     unexpected_error,
 )
+from app.features.imports.adoption.holds import (
+    Holds,
+    OffLine,
+    OffState,
+    hold_of,
+    off_line,
+    off_state,
+)
 from app.features.imports.adoption.machine import MachineCrontabs
-from app.features.imports.adoption.pairing import pair_lines
+from app.features.imports.adoption.pairing import pair_copied_lines, pair_followed_lines
 from app.features.imports.adoption.watching import watching_worker
 from app.features.imports.importers.crontab.origins import recorded_line
 from app.features.imports.importers.importer import SOURCE, SourceJob, SourceLine
@@ -47,6 +55,7 @@ from engine.model.resource import SECRET
 from engine.model.runs.execution import Trigger
 from engine.state.messages.adoptions import NoteCrontabs
 from engine.state.messages.executions import CancelExecution
+from engine.state.messages.pauses import PauseJobs
 
 RETIRED_US: Final = 30 * DAY_US
 RETIRED_MAX: Final = 1_000
@@ -73,13 +82,27 @@ class SyncedLine(NamedTuple):
     """The names of the fields in which an existing job differed from the line."""
 
 
+class _PlannedLine(NamedTuple):
+    """A line, with its job if it has one, and the job for which it must be held, if any."""
+
+    item: SourceJob
+    job: Job | None
+    held_for: OffLine | None
+
+
 @dataclass(slots=True)
 class SyncResult:
-    """The result of a sync. Unlike the status, `problems` lists all problems."""
+    """The result of a sync.
+
+    Attributes:
+        problems: all problems, of which the status has only the first.
+        switched_off: why some lines do not run, by the `namespace/name` of their jobs.
+    """
 
     status: CrontabStatus
     lines: list[SyncedLine] = field(default_factory=list)
     problems: list[CrontabProblem] = field(default_factory=list)
+    switched_off: dict[str, OffState] = field(default_factory=dict)
 
 
 class CrontabSync:
@@ -104,14 +127,13 @@ class CrontabSync:
         self._adoption, self._machine, self._now = adoption, machine, now
         self._takes_over, self._dry_run = takes_over, dry_run
         namespace = NamespaceSet(frozenset({adoption.namespace}))
-        access = Access(
-            [Grant(("job:*", "secret:*", "command:run", "execution:cancel"), namespace)]
-        )
-        self._actor = Caller(adoption.actor, access)
+        permissions = ("job:*", "secret:*", "command:run", "execution:cancel", "pause:create")
+        self._actor = Caller(adoption.actor, Access([Grant(permissions, namespace)]))
         self._turns = asyncio.Semaphore(CONCURRENT_WRITES)
         self._lines = MachineLines()
         self._files: dict[JobId, str] = {}
         self._synced: list[SyncedLine] = []
+        self._switched_off: dict[str, OffState] = {}
         self._disabled = set(adoption.status.disabled)
 
     async def run(self) -> SyncResult:
@@ -125,8 +147,7 @@ class CrontabSync:
         if self._adoption.follows:
             await self._write_lines_with_free_names()
         else:
-            pairs = await asyncio.to_thread(self._paired_lines)
-            self._files = {job.id: _line_of(item).file for item, job in pairs if job}
+            await asyncio.to_thread(self._find_copies)
         for job_id, path in before.jobs.items():
             if self._lines.is_unread(path) and self._view.job(job_id):
                 self._files.setdefault(job_id, path)
@@ -140,7 +161,7 @@ class CrontabSync:
             changed_files=() if self._adoption.follows else self._changed_files(),
             is_cron_running=self._machine.is_cron_running,
         )
-        return SyncResult(status, sorted(self._synced), problems)
+        return SyncResult(status, sorted(self._synced), problems, self._switched_off)
 
     def _own_jobs(self) -> list[Job]:
         """Return the machine's jobs, including those of a sync that recorded no status."""
@@ -157,61 +178,105 @@ class CrontabSync:
         namespace = self._adoption.namespace
         return [job for job in self._view.jobs() if job.namespace == namespace and is_own(job)]
 
-    def _paired_lines(self) -> list[tuple[SourceJob, Job | None]]:
-        status, jobs = self._adoption.status, {job.id: job for job in self._own_jobs()}
+    def _jobs_to_pair(self) -> dict[JobId, Job]:
+        files = self._adoption.status.jobs
+        jobs = self._own_jobs()
+        return {job.id: job for job in jobs if not self._lines.is_unread(files.get(job.id, ""))}
+
+    def _find_copies(self) -> None:
+        jobs = self._jobs_to_pair()
+        documents = {job.id: job_document(job) for job in jobs.values()}
+        for item, job_id in pair_copied_lines(self._lines.items, self._adoption.host, documents):
+            if job_id:
+                self._note_line(jobs[job_id], _line_of(item))
+
+    def _note_line(self, job: Job, line: SourceLine, *, is_held: bool = False) -> None:
+        self._files[job.id] = line.file
+        if state := "held" if is_held else off_state(self._view, self._adoption, job, self._now):
+            self._switched_off[f"{job.namespace}/{job.name}"] = state
+
+    def _plan_lines(self) -> list[_PlannedLine]:
+        status, jobs = self._adoption.status, self._jobs_to_pair()
+        off_lines = [
+            off for job in self._own_jobs() if (off := off_line(self._view, status, job, self._now))
+        ]
         active, retired = dict[JobId, Document](), dict[JobId, Document]()
-        for job in jobs.values():
-            if not self._lines.is_unread(status.jobs.get(job.id, "")):
-                # Another command must not inherit that a user has disabled this one.
-                is_off = self._adoption.follows and job.id in status.jobs and not job.enabled
-                group = retired if is_off or job.id in status.removed else active
-                group[job.id] = job_document(job)
-        pairs = pair_lines(self._lines.items, self._adoption.host, active, retired)
-        return [(item, jobs[job_id] if job_id else None) for item, job_id in pairs]
+        for key in jobs:
+            (retired if key in status.removed else active)[key] = job_document(jobs[key])
+        pairs = pair_followed_lines(
+            self._lines.items,
+            active,
+            retired,
+            switched_off={off.job.id for off in off_lines},
+            takes_over=self._takes_over,
+        )
+        lines = [(item, jobs.pop(job_id) if job_id else None) for item, job_id in pairs]
+        holds = Holds(status, off_lines, unpaired=jobs.values())
+        planned = []
+        for item, job in lines:
+            is_new = job is None or self._is_half_created(job)
+            if job and is_new:
+                self._disabled.add(job.id)
+            held_for = holds.cause(item.document or {}, None if is_new else job)
+            planned.append(_PlannedLine(item, job, held_for))
+        return planned
+
+    def _is_half_created(self, job: Job) -> bool:
+        """Return whether an interrupted sync has created a job to hold it, and not enabled it."""
+        status = self._adoption.status
+        is_known = job.id in status.jobs or job.id in status.removed
+        return not (is_known or job.enabled or self._takes_over)
 
     async def _write_lines_with_free_names(self) -> None:
         """Choose the names again if a machine that is synced at the same time takes one."""
         problems = self._lines.problems
         for tries_left in reversed(range(NAME_TRIES)):
             self._files, self._synced, self._lines.problems = {}, [], [*problems]
+            self._switched_off = {}
             try:
-                await self._write_lines(await asyncio.to_thread(self._paired_lines))
+                await self._write_lines(await asyncio.to_thread(self._plan_lines))
                 break
             except _NameTaken:
                 if not tries_left:
                     raise
 
-    async def _write_lines(self, pairs: list[tuple[SourceJob, Job | None]]) -> None:
+    async def _write_lines(self, planned: list[_PlannedLine]) -> None:
         namespace, host = self._adoption.namespace, self._adoption.host
         names = JobNames(job.name for job in self._view.jobs() if job.namespace == namespace)
         own_names = {job.name for job in self._own_jobs()}
         writes = []
-        for item, job in pairs:
+        for item, job, held_for in planned:
             assert item.document is not None
             wanted = item.document["name"]
             # The host tells apart the same line of several machines.
             other_name = "" if wanted in own_names else f"{wanted}-{host}"
             name = job.name if job else names.allocate(item.document, other_name)
             own_names.add(name)
-            writes.append(self._write_line(_line_of(item), item.document | {"name": name}, job))
+            document = item.document | {"name": name}
+            writes.append(self._write_line(_line_of(item), document, job, held_for))
         for outcome in await asyncio.gather(*writes, return_exceptions=True):
             if outcome is not None:
                 raise outcome
 
-    async def _write_line(self, line: SourceLine, document: Document, job: Job | None) -> None:
+    async def _write_line(
+        self, line: SourceLine, document: Document, job: Job | None, held_for: OffLine | None
+    ) -> None:
         """Write a line's job, or record why it cannot run. Its former version then stops too."""
         async with self._turns:
             try:
                 self._check_allowed(line, document, job)
                 await self._save_secrets(document)
+                # A held job is enabled last, so that it cannot fire before it has its pause.
+                written = job or await self._create(document, enabled=not held_for)
+                if held_for and not self._dry_run:
+                    await self._hold(written, held_for)
                 changes = await self._update(job, document) if job else ()
-                written = job or await self._create(document)
             except NotReady, OutcomeUnknown:  # the worker repeats its report
                 raise
             except Exception as error:
                 self._lines.problems.append(CrontabProblem(line.file, line.number, _reason(error)))
                 return
-        self._files[written.id] = line.file
+        self._note_line(written, line, is_held=bool(held_for))
         action: Action = "new" if job is None else "changed" if changes else "unchanged"
         name = f"{written.namespace}/{written.name}"
         self._synced.append(SyncedLine(line, name, action, changes))
@@ -245,10 +310,20 @@ class CrontabSync:
                 secrets, actor=self._actor, request_id=new_request_id(), dry_run=self._dry_run
             )
 
-    async def _create(self, document: Document) -> Job:
+    async def _hold(self, job: Job, held_for: OffLine) -> None:
+        """Pause a job, and enable it, so that resuming it is enough to run its line."""
+        self._disabled.add(job.id)  # if this fails, no user has disabled it
+        if not hold_of(self._view, self._adoption, job, self._now):
+            command = PauseJobs(pause=held_for.hold(job.id, self._adoption.actor))
+            await self._gate.proposer.propose(command, self._actor, new_request_id())
+        await self._gate.jobs.set_enabled(
+            job.id, True, actor=self._actor, request_id=new_request_id()
+        )
+
+    async def _create(self, document: Document, *, enabled: bool) -> Job:
         try:
             (job,) = await self._gate.jobs.create(
-                [document | {"enabled": True}],
+                [document | {"enabled": enabled}],
                 actor=self._actor,
                 request_id=new_request_id(),
                 dry_run=self._dry_run,
@@ -263,18 +338,19 @@ class CrontabSync:
     async def _update(self, job: Job, document: Document) -> tuple[str, ...]:
         """Give a job the fields of its line, and return the names of those that changed.
 
-        A job that was disabled only because its line was gone is enabled again.
+        A job that no user has disabled is enabled.
         """
         status = self._adoption.status
         spec, _ = parse_job(document, job, defaults=self._gate.jobs.defaults)
         old, new = line_fields(job.spec), line_fields(spec)
-        is_returning = job.id in status.disabled and not job.enabled
+        is_returning = job.id in self._disabled and not job.enabled
         changes = tuple(name for name in new if new[name] != old[name])
         changes += ("enabled",) if is_returning else ()
         if not changes:
             return ()
         stored = with_passwords(job_document(job), job.spec)
-        updated = _with_line(stored, document, is_taken_over=job.id not in status.jobs)
+        is_taken_over = job.id not in status.jobs or job.id in status.disabled
+        updated = _with_line(stored, document, is_taken_over=is_taken_over)
         await self._gate.jobs.update(
             job.id,
             updated | {"enabled": job.enabled or is_returning},

@@ -6,8 +6,10 @@ from collections.abc import Iterator
 from itertools import groupby, islice
 from typing import Final
 
+from app.features.imports.adoption.holds import hold_of
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.english import counted
+from engine.core.ids import Instant
 from engine.model.adoption import Adoption
 from engine.state.view import View
 from engine.state.worker_registry import Worker
@@ -25,7 +27,7 @@ def watching_worker(view: View, adoption: Adoption) -> Worker | None:
     return worker if is_same and adoption.namespace in worker.scope else None
 
 
-def adoption_alarms(view: View, adoption: Adoption) -> Iterator[Alarm]:
+def adoption_alarms(view: View, adoption: Adoption, now: Instant) -> Iterator[Alarm]:
     """Yield a machine's alarms. While it has no worker, the alarm about that is enough."""
     host, status = adoption.host, adoption.status
     command = "chronosctl cron adopt" + (" --follow" if adoption.follows else "")
@@ -58,6 +60,15 @@ def adoption_alarms(view: View, adoption: Adoption) -> Iterator[Alarm]:
             f"{', '.join(files[:FILES_NAMED])}{more}; to apply that, run {command} there, with "
             "--follow to apply all later changes too",
         )
+    for job in filter(None, map(view.job, status.jobs)):
+        if job.enabled and (hold := hold_of(view, adoption, job, now)):
+            name = f"{job.namespace}/{job.name}"
+            yield alarm(
+                AlarmCode.CRONTAB_LINE_HELD,
+                f"{name} in {status.jobs[job.id]} on {host} is held: {hold.note}; to run it, use "
+                f"chronosctl job resume {name}, or to keep it off, chronosctl job disable {name}",
+                f"{host}:{job.id}",
+            )
     # A file with several bad lines raises one alarm.
     by_file = groupby(status.problems if adoption.follows else (), lambda problem: problem.file)
     for file, (first, *others) in islice(by_file, FILE_ALARMS_MAX):
