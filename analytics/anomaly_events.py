@@ -53,10 +53,11 @@ def without_consequences(
     return leads
 
 
-def _most_telling_first(finding: Finding) -> tuple[int, bool, bool, float]:
+def _most_telling_first(finding: Finding) -> tuple[int, bool, bool, bool, float]:
     """Order reported metrics before the job's own runs, and those before CPU time and memory."""
     rank = 0 if is_reported(finding.metric) else 2 if finding.metric else 1
-    return rank, finding.detector == STUCK_METRIC, finding.value != 0, -finding.score
+    is_stuck = finding.detector == STUCK_METRIC
+    return rank, is_stuck, not finding.is_data_loss, finding.value != 0, -finding.score
 
 
 def _follows_from(finding: Finding, other: Finding) -> bool:

@@ -1,7 +1,10 @@
-"""Finds lost columns, changed types and columns that became empty in the tables that runs store.
+"""Finds lost rows and columns, changed types and emptied columns in the tables that runs store.
 
 A table is compared with the same table of the run before. A change counts only if the earlier state
 was the usual one, so neither a return to normal nor a table that varies all the time is reported.
+
+A table without rows is judged as the metric `NAME.rows`, whose detector learns that weekends or
+nights are empty. That needs a history, so a new table is reported here when it is first empty.
 """
 
 from __future__ import annotations
@@ -12,15 +15,18 @@ from collections.abc import Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
 from analytics.findings import QUIET_US, RUNS_TO_RESOLVE, resolved
+from analytics.models.goals import named_goal, watches_falls
 from engine.core.ids import ExecutionId, Instant, JobId, finding_id
-from engine.model.finding import Finding, FindingState
+from engine.model.finding import CERTAIN_SCORE, Finding, FindingState
+from engine.model.jobs.job import MetricGoal
 from engine.model.runs.tables import TableProfile, table_name
 
 NAME: Final = "table_change"
 SIGNAL: Final = "table"
 TITLE: Final = "Table change"
 EXPLANATION: Final = (
-    "A stored Parquet or CSV file has lost a column, or a column has another type or no values."
+    "A stored Parquet or CSV file has lost its rows or a column, or a column has another type or "
+    "no values."
 )
 COMPARED_RUNS: Final = 10
 USUAL_SHARE: Final = 0.8
@@ -41,8 +47,8 @@ class StoredTable(NamedTuple):
 
 
 class _Change(NamedTuple):
-    kind: Literal["lost", "type", "empty"]
-    column: str
+    kind: Literal["lost", "type", "empty", "no_rows"]
+    column: str = ""
     usual_type: str = ""
 
 
@@ -61,7 +67,11 @@ class _Columns:
 
 
 def table_anomalies(
-    job_id: JobId, tables: Sequence[StoredTable], known: Sequence[Finding], now_us: Instant
+    job_id: JobId,
+    tables: Sequence[StoredTable],
+    known: Sequence[Finding],
+    now_us: Instant,
+    goals: Sequence[MetricGoal] = (),
 ) -> Iterator[Finding]:
     """Yield an anomaly for each run whose changes persist, and resolve the `known` ones that ended.
 
@@ -69,38 +79,50 @@ def table_anomalies(
     """
     series = defaultdict[str, dict[ExecutionId, _Columns]](dict)
     for table in tables:
-        series[table_name(table.file_name)].setdefault(table.execution_id, _Columns(table))
-    by_run = defaultdict[ExecutionId, list[tuple[StoredTable, str]]](list)
-    for runs in series.values():
-        for table, text in _lasting_changes([*runs.values()], now_us):
-            by_run[table.execution_id].append((table, text))
+        runs = series[table_name(table.file_name)]
+        first = runs.get(table.execution_id)
+        # Of a table's several files, the first with any rows stands for all.
+        if first is None or (table.profile.rows and not first.table.profile.rows):
+            runs[table.execution_id] = _Columns(table)
+    by_run = defaultdict[ExecutionId, list[tuple[_Columns, _Change]]](list)
+    for name, runs in series.items():
+        for columns, change in _lasting_changes([*runs.values()], now_us):
+            if change.kind != "no_rows" or watches_falls(named_goal(f"{name}.rows", goals)):
+                by_run[columns.table.execution_id].append((columns, change))
     current = [_finding(job_id, changes) for changes in by_run.values()]
     current_runs = {finding.first_us for finding in current}
     for finding in known:
         if finding.state is not FindingState.RESOLVED and finding.first_us not in current_runs:
-            yield resolved(finding, "the columns are as before, or have stayed as they are now")
+            yield resolved(finding, "the table is as before, or has stayed as it is now")
     yield from current
 
 
-def _lasting_changes(runs: list[_Columns], now_us: Instant) -> Iterator[tuple[StoredTable, str]]:
-    """Yield the recent changes of one table that no later run has undone, in words."""
+def _lasting_changes(runs: list[_Columns], now_us: Instant) -> Iterator[tuple[_Columns, _Change]]:
+    """Yield the recent changes of one table that no later run has undone."""
     for index in range(max(1, len(runs) - RUNS_TO_RESOLVE), len(runs)):
         now, later = runs[index], runs[index + 1 :]
         if now.table.ended_us < now_us - QUIET_US:
             continue
-        for change in _changes(runs[max(0, index - COMPARED_RUNS) : index], now):
+        changes = [*_changes(runs[max(0, index - COMPARED_RUNS) : index], now)]
+        if len(runs) < RUNS_NEEDED and _is_first_without_rows(runs[:index], now):
+            changes.append(_Change("no_rows"))
+        for change in changes:
             if not any(_is_undone(change, columns) for columns in later):
-                yield now.table, _in_words(change, now)
+                yield now, change
+
+
+def _is_first_without_rows(earlier: list[_Columns], now: _Columns) -> bool:
+    return not now.table.profile.rows and all(columns.table.profile.rows for columns in earlier)
 
 
 def _changes(earlier: list[_Columns], now: _Columns) -> Iterator[_Change]:
-    # A table without rows is a drop of the metric. It has names, but no values to compare.
+    # A table without rows has no values to compare, and is often written without its columns.
     filled = [columns for columns in earlier if columns.table.profile.rows]
-    for name in earlier[-1].types:
-        if name not in now.types and _is_usual([name in each.types for each in earlier]):
-            yield _Change("lost", name)
     if not (filled and now.table.profile.rows):
         return
+    for name in filled[-1].types:
+        if name not in now.types and _is_usual([name in each.types for each in filled]):
+            yield _Change("lost", name)
     for name, kind in filled[-1].kinds.items():
         if name not in now.types:
             continue
@@ -118,6 +140,8 @@ def _is_usual(held: list[bool]) -> bool:
 
 
 def _is_undone(change: _Change, later: _Columns) -> bool:
+    if change.kind == "no_rows":
+        return bool(later.table.profile.rows)
     if change.kind == "lost":
         return change.column in later.types
     if change.kind == "empty":
@@ -140,6 +164,8 @@ def value_kind(column_type: str, *, is_csv: bool) -> str:
 
 def _in_words(change: _Change, now: _Columns) -> str:
     column, file = change.column[:80], now.table.file_name
+    if change.kind == "no_rows":
+        return f"the table {table_name(file)} has no rows"
     if change.kind == "lost":
         return f"{file} has lost the column {column}"
     if change.kind == "empty":
@@ -148,9 +174,10 @@ def _in_words(change: _Change, now: _Columns) -> str:
     return f"the column {column} of {file} has changed from {before} to {after}"
 
 
-def _finding(job_id: JobId, changes: list[tuple[StoredTable, str]]) -> Finding:
-    run = changes[0][0]
-    texts = [text for _, text in changes[:LISTED_CHANGES]]
+def _finding(job_id: JobId, changes: list[tuple[_Columns, _Change]]) -> Finding:
+    run = changes[0][0].table
+    is_loss = any(change.kind != "type" for _, change in changes)
+    texts = [_in_words(change, columns) for columns, change in changes[:LISTED_CHANGES]]
     if len(changes) > LISTED_CHANGES:
         texts.append(f"and {len(changes) - LISTED_CHANGES} more")
     return Finding(
@@ -161,7 +188,7 @@ def _finding(job_id: JobId, changes: list[tuple[StoredTable, str]]) -> Finding:
         first_us=run.at_us,
         last_us=run.at_us,
         runs=1,
-        score=1.0 + len(changes),
+        score=CERTAIN_SCORE if is_loss else min(1.0 + len(changes), CERTAIN_SCORE - 1),
         value=len(changes),
         low=0,
         high=0,

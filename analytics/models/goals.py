@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
 from msgspec import structs
@@ -48,8 +49,12 @@ _HIGHER_IS_BETTER: Final = frozenset(
 
 def goal_of(runs: Runs) -> MetricGoal:
     """Return the goal of a series. Unless its owner has set a direction, its name gives one."""
-    name = runs.metric or DURATION
-    goal = next((goal for goal in runs.goals if goal.name == name), MetricGoal(name=name))
+    return named_goal(runs.metric or DURATION, runs.goals)
+
+
+def named_goal(name: str, goals: Sequence[MetricGoal]) -> MetricGoal:
+    """Return the goal of the measure with this name, given the goals that its job has."""
+    goal = next((goal for goal in goals if goal.name == name), MetricGoal(name=name))
     return goal if goal.better else structs.replace(goal, better=usual_direction(name))
 
 

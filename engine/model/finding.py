@@ -10,6 +10,7 @@ also resolves it, and is removed when the anomaly leaves that state.
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
@@ -17,9 +18,10 @@ from typing import Final
 from engine.core.ids import ExecutionId, Instant, JobId
 
 CERTAIN_SCORE: Final = 10.0
-"""The score of an unusual zero, and of a value beyond the bound that its job's owner has set."""
+"""The score of an unusual zero, a lost column, and a value beyond the bound that an owner set."""
 DELETED_IMPORT_NOTE: Final = "its import was deleted"
 """Marks the last record of an anomaly whose runs are gone, which detection must disregard."""
+_ROW_COUNT: Final = re.compile(r"(?:^|[._-])(?:rows|row_?count)(?:$|[_-])", re.IGNORECASE)
 
 
 class FindingState(StrEnum):
@@ -109,6 +111,14 @@ class Finding:
         is_slow = self.value > self.high and self.score < CERTAIN_SCORE
         is_single = self.detector == "duration_outlier" and self.runs == 1 and not self.group
         return is_cost and is_slow and is_single
+
+    @property
+    def is_data_loss(self) -> bool:
+        """Whether a table has lost a column or its values, or a count of rows has dropped to 0."""
+        if self.signal == "table":
+            return self.score >= CERTAIN_SCORE
+        is_measured = self.detector not in ("metric_missing", "metric_stuck")
+        return is_measured and self.value == 0 and bool(_ROW_COUNT.search(self.metric))
 
     def ended_before(self, before_us: Instant) -> bool:
         """Return whether the anomaly is resolved, and was last seen or imported before a time."""

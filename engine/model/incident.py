@@ -18,6 +18,7 @@ from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
 from engine.model.incident_identity import IncidentIdentity, Topic
+from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import is_step, workflow_id
 
 LAST_TEST: Final = "last_test"
@@ -176,9 +177,11 @@ class Incident(Record, frozen=True, kw_only=True):
 
     @property
     def is_repairable(self) -> bool:
-        """Whether the incident is about lost work, and not a pause or rollback that followed."""
+        """Whether the incident is about lost work, and not a pause, rollback or anomaly."""
+        if self.identity.subject == Reason.OVERLAP:  # the job's own policy has skipped them
+            return False
         is_loss = self.kind in (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE)
-        return is_loss and self.identity.topic not in (Topic.PAUSED, Topic.CANARY)
+        return is_loss and self.identity.topic not in (Topic.PAUSED, Topic.CANARY, Topic.ANOMALY)
 
     @property
     def lost_since_us(self) -> Instant:

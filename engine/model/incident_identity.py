@@ -27,7 +27,7 @@ class Topic(StrEnum):
     BUDGET = "budget"  # the error budget of `rule`
     COST = "cost"  # `rule`; `subject` is the cost budget's name
     FORECAST = "forecast"  # `rule`; `subject` is the day, unless there can be no forecast
-    ANOMALY = "finding"  # `subject` is the anomaly or its group
+    ANOMALY = "finding"  # `subject` is the anomaly or its group, or `data` for missing data
     APPROVAL = "approval"  # `subject` is a run's step, unless a version needs the approval
     SUCCEEDED = "succeeded"  # `subject` is the run
     OUTPUT = "output"  # `subject` is the run

@@ -134,6 +134,11 @@ def test_metrics_that_drop_together_are_one_anomaly_and_a_zero_comes_first() -> 
     assert found[0].evidence == "rows: 0, usual is 1,000; also files, size_bytes"
 
 
+def test_a_count_of_rows_stands_for_the_other_zeros() -> None:
+    [anomaly] = latest(amount=[5000] * 30 + [0], rows=[1000] * 30 + [0])
+    assert anomaly.is_data_loss
+
+
 def test_growth_of_memory_is_reported_in_its_unit_unless_it_is_tiny() -> None:
     growth = np.where(NIGHTS < 100, 1, 3)
     [anomaly] = latest(peak_memory_bytes=200 * MIB * growth)

@@ -6,9 +6,10 @@ from datetime import UTC
 import pytest
 
 from analytics.feedback import apply_feedback, harm
-from analytics.table_changes import StoredTable, table_anomalies
+from analytics.table_changes import RUNS_NEEDED, StoredTable, table_anomalies
 from engine.core.clock import DAY_US, HOUR_US
 from engine.model.finding import Feedback, FindingState
+from engine.model.jobs.job import MetricGoal
 from engine.model.runs.tables import CsvLayout, TableColumn, TableProfile
 
 LAYOUT = CsvLayout(
@@ -39,7 +40,8 @@ def anomalies(*runs, suffix="parquet", known=(), now_us=DAY_US):
     ("changed", "evidence"),
     [
         ("id:BIGINT", "orders-2027-01-02.parquet has lost the column amount"),
-        ("0id:BIGINT", "orders-2027-01-02.parquet has lost the column amount"),
+        ("0id:BIGINT", "the table orders has no rows"),
+        ("0" + USUAL, "the table orders has no rows"),
         ("id:BIGINT amount:VARCHAR", "has changed from DOUBLE to VARCHAR"),
         ("id:DOUBLE amount:DOUBLE", "has changed from BIGINT to DOUBLE"),
         ("id:BIGINT amount:INTEGER!", "the column amount of orders-2027-01-02.parquet is empty"),
@@ -49,6 +51,7 @@ def test_a_change_is_an_anomaly_at_its_first_run_and_only_there(changed, evidenc
     [first] = anomalies(USUAL, changed)
     assert (first.execution_id, harm(first)) == ("exe_1", "high")
     assert first.evidence.endswith(evidence)
+    assert first.is_data_loss is ("has changed" not in evidence)
     assert anomalies(USUAL, changed, changed, changed) == [first]
 
 
@@ -65,6 +68,53 @@ def test_a_change_is_an_anomaly_at_its_first_run_and_only_there(changed, evidenc
 )
 def test_harmless_and_usual_differences_are_none(runs):
     assert anomalies(*runs) == []
+
+
+EMPTY = f"0{USUAL}"
+
+
+@pytest.mark.parametrize(
+    ("week", "reported"),
+    [
+        ([EMPTY], []),
+        ([EMPTY, USUAL, EMPTY], []),
+        ([USUAL] * 5 + [EMPTY] * 2, ["exe_5"]),
+        ([USUAL] * 6 + [EMPTY], ["exe_6"]),
+        ([USUAL] * 6 + ["0"], ["exe_6"]),  # as pandas writes an empty list
+    ],
+)
+def test_a_table_that_is_often_empty_is_reported_at_most_once(week, reported):
+    runs = week * 4
+    found = (each for end in range(len(runs)) for each in anomalies(*runs[: end + 1]))
+    assert sorted({each.execution_id for each in found}) == reported
+
+
+def test_a_column_that_an_empty_table_lost_is_reported_when_the_rows_return():
+    [anomaly] = anomalies(USUAL, "0id:BIGINT", "id:BIGINT")
+    assert anomaly.evidence == "orders-2027-01-03.parquet has lost the column amount"
+
+
+def test_a_bound_of_zero_allows_an_empty_table():
+    tables = [table(0, USUAL, "csv"), table(1, EMPTY, "csv")]
+    goals = [MetricGoal(name="orders.rows", at_least=0)]
+    assert [*table_anomalies("job", tables, (), DAY_US, goals)] == []
+
+
+def test_the_rows_of_a_long_history_are_left_to_the_metric():
+    assert anomalies(*[USUAL] * (RUNS_NEEDED - 1), EMPTY) == []
+
+
+@pytest.mark.parametrize(
+    "files",
+    [{"rejected.parquet": EMPTY}, {"a.parquet/0.parquet": EMPTY, "a.parquet/1.parquet": USUAL}],
+)
+def test_no_rejected_rows_and_an_empty_part_are_no_loss(files):
+    tables = [
+        table(run, columns if run else USUAL, "parquet")._replace(file_name=name)
+        for run in range(2)
+        for name, columns in files.items()
+    ]
+    assert [*table_anomalies("job", tables, (), DAY_US)] == []
 
 
 def test_whole_numbers_in_a_csv_file_are_no_other_type():

@@ -103,7 +103,7 @@ class AnomalyScanner:
         if request.jobs is not None:
             self._waiting |= dict.fromkeys(self._with_other_goals(request.jobs))
             self._jobs = request.jobs
-        yield from self._tables.scan(request.now_us)
+        yield from self._tables.scan(request.now_us, self._jobs.goals)
         with_new_runs = self._cache.update(request.now_us)
         self._imports.update(request.now_us, has_new_runs=bool(with_new_runs))
         # An import can add months of runs, so this hour's search for slowdowns is out of date.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,6 +20,7 @@ from engine.history.export.manifest import live_paths
 from engine.history.export.reader import Rows, SegmentReader
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding, FindingState
+from engine.model.jobs.job import MetricGoal
 from engine.model.runs.tables import TableProfile
 
 _LOG: Final = logging.getLogger(__name__)
@@ -38,7 +39,9 @@ class TableScanner(SegmentReader):
         super().__init__(export_dir)
         self._index = 0
 
-    def scan(self, now_us: Instant) -> Iterator[Finding]:
+    def scan(
+        self, now_us: Instant, goals: Mapping[JobId, Sequence[MetricGoal]]
+    ) -> Iterator[Finding]:
         """Yield new anomalies, and those that have changed or ended."""
         index, _ = export_progress(self._export_dir)
         if index == self._index or not live_paths(self._export_dir, "run_files"):
@@ -56,7 +59,8 @@ class TableScanner(SegmentReader):
             for job in batch:
                 try:
                     tables = [*map(_stored_table, stored[job])]
-                    yield from table_anomalies(job, tables, still_open.get(job, ()), now_us)
+                    known = still_open.get(job, ())
+                    yield from table_anomalies(job, tables, known, now_us, goals.get(job, ()))
                 except Exception:  # a redaction may have changed a name or a profile
                     _LOG.exception("the tables of job %s could not be examined", job)
         self._index = index

@@ -21,6 +21,7 @@ from app.features.notifications.run_alerts import (
     early_exit_alert,
     loss_alert,
     output_alert,
+    overlap_alert,
     rollback_alert,
     success_alert,
     warning_alert,
@@ -117,11 +118,13 @@ class AlertCollector:
                 self._remember(output_alert(event, committed.at), committed.index)
             if type(event) is ExecutionEnded and event.status is _SUCCESS:
                 if self._streaks:
-                    self._streaks.end(event.job.id)
+                    self._streaks.end(event.execution)
                 if self._success_rules and _is_wanted(event, self._success_rules):
                     self._remember(success_alert(event, committed.at), committed.index)
                 if self._warning_rules or self._warned:
                     self._examine_warnings(event, committed.at, committed.index)
+            elif type(event) is FiresSkipped and event.reason_code is Reason.OVERLAP:
+                self._examine_overlap(event, committed.at, committed.index)
             elif type(event) is ExecutionEnded or type(event) is FiresSkipped:
                 self._examine(event, committed.at, committed.index)
             elif type(event) is EarlyExitNoted:
@@ -185,6 +188,11 @@ class AlertCollector:
                     return
             self._remember(alert, index)
 
+    def _examine_overlap(self, skip: FiresSkipped, seen_us: Instant, index: int) -> None:
+        with contained("job", skip.job.id):
+            if not skip.experiment and self._miss_streaks().add_overlap(skip.job.id, seen_us):
+                self._remember(overlap_alert(skip, seen_us), index)
+
     def _with_downtime(self, alert: Alert, skip: FiresSkipped) -> Alert:
         """Start an alert's cause with the downtime in which its fire times were missed, if any."""
         downtime = self._downtimes.latest
@@ -227,14 +235,17 @@ class AlertCollector:
 
     def _is_tolerated(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> bool:
         """Return whether a missed run raises no alert unless more follow; see `MissStreaks`."""
-        is_event = isinstance(event, ExecutionEnded) and event.execution.trigger is Trigger.EVENT
-        is_debounced = is_event and event.reason_code is Reason.REPLACED
-        if not is_debounced:
+        if not isinstance(event, ExecutionEnded) or event.reason_code is not Reason.REPLACED:
             return False
-        from app.features.notifications.miss_streaks import MissStreaks  # rarely used
+        run = event.execution
+        return run.trigger is Trigger.EVENT and not self._miss_streaks().add_replaced(run, seen_us)
 
-        self._streaks = self._streaks or MissStreaks(self._view)
-        return not self._streaks.add(event, seen_us)
+    def _miss_streaks(self) -> MissStreaks:
+        if self._streaks is None:
+            from app.features.notifications.miss_streaks import MissStreaks  # not at start-up
+
+            self._streaks = MissStreaks(self._view)
+        return self._streaks
 
     def _remember(self, alert: Alert, index: int) -> None:
         with self._lock:

@@ -27,7 +27,7 @@ from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name
 from engine.guard.need import job_of_run
 from engine.history.readable import Readable
-from engine.model.finding import FindingState
+from engine.model.finding import Finding, FindingState
 from engine.model.incident import AlertKind
 from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.pause import AUTOMATIC_PAUSE
@@ -81,19 +81,32 @@ def ongoing_alerts(
         if outcome.error is not None:  # its state is unknown, so its incidents stay open
             for topic in (Topic.BUDGET, Topic.COST, Topic.LONG, Topic.NOT_DONE):
                 yield from open_alerts(view, now, IncidentIdentity(topic=topic, rule=rule.key))
+    anomalies = _open_anomalies(view)
+    if losses := [finding for finding in anomalies if finding.is_data_loss]:
+        from app.features.notifications.data_alerts import data_alerts  # not at start-up
+
+        yield from data_alerts(view, losses, now)
     if any(AlertKind.FINDING in rule.spec.on for rule in rules):
-        yield from _anomaly_alerts(view, now)
+        others = [finding for finding in anomalies if not finding.is_data_loss]
+        yield from _anomaly_alerts(view, others, now)
     yield from alarm_alerts(alarms(), now)
 
 
-def _anomaly_alerts(view: View, now: Instant) -> Iterator[Alert]:
-    """Yield an alert for each open anomaly. Those of one group share an incident."""
-    open_keys = {incident.key for incident in view.incidents() if incident.is_open}
-    for finding in view.findings():
+def _open_anomalies(view: View) -> list[Finding]:
+    """Return the open anomalies of the cluster's own jobs."""
+    return [
+        finding
+        for finding in view.findings()
+        if finding.state is FindingState.OPEN
         # The anomalies of imported jobs and of workflow steps store the name of their job.
-        has_job = not finding.job_name or (is_step(finding.job_id) and view.job(finding.job_id))
-        if finding.state is not FindingState.OPEN or not has_job:
-            continue
+        if not finding.job_name or (is_step(finding.job_id) and view.job(finding.job_id))
+    ]
+
+
+def _anomaly_alerts(view: View, anomalies: Sequence[Finding], now: Instant) -> Iterator[Alert]:
+    """Yield an alert for each anomaly. Those of one group share an incident."""
+    open_keys = {incident.key for incident in view.incidents() if incident.is_open}
+    for finding in anomalies:
         kind, job = AlertKind.FINDING, view.job(finding.job_id)
         own = IncidentIdentity(topic=Topic.ANOMALY, subject=finding.id)
         # An incident from before the group formed continues, or it would be reported as resolved.

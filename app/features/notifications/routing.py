@@ -13,6 +13,7 @@ from app.features.notifications.alerts import (
 )
 from app.features.notifications.outbox import Outbox
 from app.features.notifications.rules import Rule
+from app.features.notifications.tracking import LASTING_TOPICS
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import ExecutionId, Instant, JobId
@@ -182,6 +183,8 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
 def _selected(view: View, rule: Rule, incident: Incident, job_id: JobId) -> list[Job]:
     """Return a job of an incident, and its workflows, as far as an alert rule applies to them."""
     spec, kind = rule.spec, incident.kind_of(job_id)
+    if incident.identity.topic is Topic.ANOMALY and AlertKind.FINDING in spec.on:
+        kind = AlertKind.FINDING  # missing data is reported as a failure, but is an anomaly too
     job = job_in(view, incident, job_id) if kind in spec.on else None
     if job is None or (job.namespace != incident.namespace and incident.is_shared):
         return []
@@ -197,7 +200,7 @@ def _selected(view: View, rule: Rule, incident: Incident, job_id: JobId) -> list
 
 def _has_reached(view: View, incident: Incident, job: Job, threshold: int) -> bool:
     """Return whether a job has had the consecutive losses that an alert rule waits for."""
-    if threshold == 1 or incident.identity.topic is Topic.PAUSED:
+    if threshold == 1 or incident.identity.topic in LASTING_TOPICS:
         return True
     affected, last = incident.affected.get(job.id), view.last_run(workflow_id(job.id))
     recorded = affected.losses if affected else 0

@@ -244,6 +244,22 @@ def _missed_run_alert(
     )
 
 
+def overlap_alert(skip: FiresSkipped, seen_us: Instant) -> Alert:
+    """Build the alert for a job whose runs are so long that its fire times keep being skipped."""
+    problem = IncidentIdentity(topic=Topic.LOST, subject=str(Reason.OVERLAP))
+    return job_alert(
+        AlertKind.MISSED,
+        Topic.LOST,
+        skip.job,
+        "keeps skipping its fire times",
+        at=skip.last_us,
+        observed_at=seen_us,
+        cause=f"the latest run was skipped: {skip.reason}",
+        execution_id=skip.id,
+        group=AlertGroup(problem, "{jobs} keep skipping their fire times", is_presumed=True),
+    )
+
+
 def success_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
     """Build the alert for a successful run. Each run has its own identity."""
     run = event.execution

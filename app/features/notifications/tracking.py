@@ -31,6 +31,8 @@ TRACKED_KINDS: Final = frozenset(
         AlertKind.NOT_DONE,
     }
 )
+LASTING_TOPICS: Final = (Topic.PAUSED, Topic.ANOMALY)
+"""The problems that are a condition of a job, and not a count of failed runs."""
 RECORD_INTERVAL_US: Final = 60_000_000
 """Minimum interval between writes of a repeated failure to the Raft log."""
 CAUSE_MAX: Final = 300
@@ -138,7 +140,7 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
         return True
     if incident.kind is AlertKind.NOT_DONE:  # its alert also ends on a day without a fire time
         return not ((loss := view.loss(job_id)) and loss.fire_us >= failure.fire_us)
-    if incident.kind is AlertKind.FINDING or incident.identity.topic is Topic.PAUSED:
+    if incident.kind is AlertKind.FINDING or incident.identity.topic in LASTING_TOPICS:
         return True  # its alert lasts as long as the condition
     if incident.kind is AlertKind.WARNING:
         return False  # see `without_warnings`

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
@@ -13,6 +14,7 @@ from typer.testing import CliRunner
 from app.cli.main import app
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.cluster import Node, cluster, job, target, wait_for
+from tests.kit.event_receiver import EventReceiver
 
 pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
@@ -214,6 +216,38 @@ def test_a_shrinking_backup_is_an_anomaly_also_in_a_workflow_step(
             return {row["job_name"] for row in list_anomalies(node) if row.get("metric") == "bytes"}
 
         wait_for(lambda: shrunk() == {"command", "workflow.backup"}, 120, "both anomalies")
+
+
+def test_a_channel_is_notified_of_missing_data_without_a_rule(tmp_path, monkeypatch):
+    monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
+    monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")
+    usual = "id,amount\n1,2\n3,4\n"
+    changed = {"narrow": "id\n1\n3\n", "header": "id,amount\n", "blank": "", "same": usual}
+    with closing(EventReceiver()) as channel, cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        node.request("POST", "/api/v1/channels", json={"name": "ops", "address": channel.url})
+
+        def run(name, text):
+            (tmp_path / name).write_text(text)
+            path = "/api/v1/executions/"
+            path += node.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"]
+            wait_for(lambda: node.request("GET", path)["status"] == "success", what="the run")
+
+        for name, text in changed.items():
+            command = f'cp {tmp_path / name} "$CHRONOS_FILES/{name}.csv"'
+            document = {"name": name, "schedule": "@yearly", "command": command}
+            node.request("POST", "/api/v1/jobs", json=document)
+            run(name, usual)
+            run(name, text)
+        wait_for(lambda: len(channel.came["/"]) >= 3, 120, "the alerts")
+        assert {message["title"]: message["cause"] for message in channel.came["/"]} == {
+            "narrow succeeded, but data is missing": "narrow.csv has lost the column amount",
+            "header succeeded, but data is missing": "the table header has no rows",
+            "blank succeeded, but data is missing": "the table blank has no rows",
+        }
+        run("header", usual)
+        wait_for(lambda: len(channel.came["/"]) == 4, 120, "the recovery")
+        assert channel.came["/"][-1]["event"] == "incident.resolved"
 
 
 def test_a_bound_of_a_step_raises_an_anomaly_at_its_first_run(tmp_path, monkeypatch):

@@ -23,5 +23,5 @@ def test_an_unreadable_profile_affects_only_its_job(tmp_path, monkeypatch):
     monkeypatch.setattr(scanner, "findings", list)
     monkeypatch.setattr(scanner, "_fetch", lambda *_, **__: [(job,) for job in tables])
     monkeypatch.setattr(scanner, "_stored_tables", lambda _: tables)
-    [anomaly] = scanner.scan(now_us=3)
+    [anomaly] = scanner.scan(now_us=3, goals={})
     assert (anomaly.job_id, anomaly.evidence) == ("job_b", "orders.csv has lost the column amount")
