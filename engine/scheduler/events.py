@@ -121,9 +121,18 @@ class DueBatches:
         is_full = job.spec.concurrency is Concurrency.FORBID and self._view.is_busy(job_id)
         return 0 if is_full else 1
 
+    def _waits_until_enabled(self, batch_id: ExecutionId) -> bool:
+        """Return whether a batch has new files for a job that has been disabled since they came."""
+        batch = self._view.event_batch(batch_id)
+        job = self._view.job(batch.job_id) if batch else None
+        if batch is None or job is None or job.enabled:
+            return False
+        trigger = self._view.resource(batch.trigger)
+        return bool(trigger and trigger.body.get("files"))
+
     def _pop(self, job_id: JobId, now: Instant) -> EventBatch | None:
         line = self._by_job.get(job_id)
-        while line and line[0][0] <= now:
+        while line and line[0][0] <= now and not self._waits_until_enabled(line[0][2]):
             _, _, identity = heappop(line)
             if not line:
                 del self._by_job[job_id]

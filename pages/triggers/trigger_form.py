@@ -9,6 +9,7 @@ import streamlit as st
 from app.console.widgets.references import reference_choices
 from app.console.widgets.resource_form import ResourceForm
 from app.console.widgets.started_by import warn_if_job_disabled
+from engine.model.kinds.trigger import DEFAULT_SETTLE
 from pages.triggers.instructions import ISSUE_THEIR_SECRET, remember_secret
 from pages.triggers.webhook_examples import SENDER_TITLES, new_secret
 
@@ -36,13 +37,13 @@ def trigger_form(form: ResourceForm) -> None:
     )
     with st.container():  # always drawn, so that the fields below keep their position
         if job:
-            warn_if_job_disabled(form.console, f"{namespace}/{job}")
+            warn_if_job_disabled(form.console, f"{namespace}/{job}", watches_files=source == FILE)
     hidden: tuple[str, ...] = SOURCE_FIELDS
     if source == WEBHOOK:
         _webhook_fields(form)
     elif source == FILE:
         files = {"x-label": "Path or pattern", "x-placeholder": "/data/in/*.csv"}
-        settle = {"x-label": "Wait until unchanged for", "x-placeholder": "1s"}
+        settle = {"x-label": "Wait until unchanged for", "x-placeholder": DEFAULT_SETTLE}
         form.show({"files": files, "settle": settle}, required=["files"])
     elif source == MESSAGE:
         choices = reference_choices(form.console, form.typed("namespace", namespace))

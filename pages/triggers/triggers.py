@@ -102,7 +102,7 @@ def _details(console: Console, name: str, trigger: types.Trigger) -> None:
     """Show how to send events to a trigger."""
     edit_link(console, "trigger", name)
     if trigger["enabled"]:
-        warn_if_job_disabled(console, _job_of(trigger))
+        warn_if_job_disabled(console, _job_of(trigger), watches_files=bool(trigger["files"]))
     if trigger.get("unwatched"):
         unwatched_folder_warning(trigger)
     if trigger["webhook"]:

@@ -24,24 +24,28 @@ def started_by(console: Console, job: Mapping[str, Any]) -> None:
         st.caption("Started by:", width="content")
         for name in names:
             console.link(plain(name), "triggers", trigger=name)
-    if not job["enabled"] and any(trigger["enabled"] for trigger in triggers):
-        _disabled_warning(ref)
+    active = [trigger for trigger in triggers if trigger["enabled"]]
+    if active and not job["enabled"]:
+        _disabled_warning(ref, watches_files=all(trigger["files"] for trigger in active))
 
 
-def warn_if_job_disabled(console: Console, ref: str) -> None:
+def warn_if_job_disabled(console: Console, ref: str, *, watches_files: bool) -> None:
     """Warn if the job that a trigger starts, given as `namespace/name`, is disabled."""
     try:
         job = console.client.jobs.read(ref)
     except ApiError:  # it does not exist, or the user may not read it
         return
     if not job["enabled"]:
-        _disabled_warning(ref)
+        _disabled_warning(ref, watches_files=watches_files)
 
 
-def _disabled_warning(ref: str) -> None:
+def _disabled_warning(ref: str, *, watches_files: bool) -> None:
+    if watches_files:
+        st.info(f"{plain(ref)} is disabled, so new files wait until you enable it.")
+        return
     st.warning(
-        f"**{plain(ref)} is disabled, but triggers still start it.** Disabling stops only the "
-        "schedule. Pause the job to stop triggers too: their events wait until the pause ends.",
+        f"**{plain(ref)} is disabled, but triggers still start it.** Pause the job to stop them: "
+        "their events wait until the pause ends.",
         icon=":material/warning:",
     )
 

@@ -13,6 +13,7 @@ import msgspec
 
 from engine.core.files import write_atomically
 from engine.core.system.files import birth_ns
+from engine.core.system.open_files import open_for_writing
 
 REMOVED_MAX: Final = 10_000
 """Number of reported files remembered after their removal, to recognize a redelivery."""
@@ -48,7 +49,8 @@ class TrackedFile:
     """A file that is currently present in a trigger's watched directory.
 
     Attributes:
-        seen_s: the monotonic time of the first scan that saw this version.
+        seen_s: the monotonic time of the first scan that saw this version, or of the latest that
+            found its writer still at work.
         is_redelivery: an identical file at this path was reported before.
     """
 
@@ -110,7 +112,7 @@ class FileTracker:
     def update(
         self, files: Iterable[ScannedFile], now_s: float, settle_s: float
     ) -> list[TrackedFile]:
-        """Process a scan, and return the new files that have not changed for `settle_s`."""
+        """Process a scan, and return the new files that are closed and unchanged for `settle_s`."""
         previous, present, ready = self.present, {}, []
         for file in files:
             tracked = previous.pop(file.path, None)
@@ -127,7 +129,10 @@ class FileTracker:
         for tracked in previous.values():
             self._remember(tracked)
         self.present = present
-        return ready
+        unfinished = open_for_writing(tracked.file.path for tracked in ready)
+        for path in unfinished:
+            present[path].seen_s = now_s
+        return [tracked for tracked in ready if tracked.file.path not in unfinished]
 
     def _track(self, file: ScannedFile, now_s: float) -> TrackedFile:
         if file.changed_ns < self.since_ns:

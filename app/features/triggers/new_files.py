@@ -30,6 +30,7 @@ from engine.core.containment import contained, report_item_failure, report_item_
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event
+from engine.model.kinds.trigger import DEFAULT_SETTLE, job_of_trigger
 from engine.model.resource import Resource
 from engine.state.view import View
 
@@ -85,7 +86,7 @@ class FileWatcher:
             took_s = self._now() - began
 
     async def report_new_files(self) -> None:
-        """Report each file trigger's new files once they have stopped changing."""
+        """Report each file trigger's new files once they are complete."""
         triggers = [
             resource for resource in self._view.resources("trigger") if resource.body.get("files")
         ]
@@ -96,7 +97,7 @@ class FileWatcher:
             except OSError as error:  # harmless: a new trigger of that name does not load it
                 log.warning("file trigger checkpoint not deleted", trigger=key, error=str(error))
         for trigger in triggers:
-            if self._view.suspension(trigger.key):  # its new files are reported when it resumes
+            if self._is_held(trigger):
                 continue
             with contained("trigger", f"{trigger.namespace}/{trigger.name}"):
                 try:
@@ -109,12 +110,17 @@ class FileWatcher:
                 report_item_success("file", path)
             self._rejected &= present
 
+    def _is_held(self, trigger: Resource) -> bool:
+        """Return whether a trigger's new files wait until it resumes, or its job is enabled."""
+        job = self._view.job(job_of_trigger(trigger))
+        return bool(self._view.suspension(trigger.key) or (job and not job.enabled))
+
     async def _poll(self, trigger: Resource) -> None:
         since_ns, tracker = trigger.created_us * 1_000, self._trackers.get(trigger.key)
         if tracker is None or tracker.since_ns != since_ns:
             tracker = self._trackers[trigger.key] = FileTracker(since_ns)
             await asyncio.to_thread(self._load, tracker, trigger.key)
-        settle_s = parse_duration(trigger.body.get("settle") or "0s") / SECOND_US
+        settle_s = parse_duration(trigger.body.get("settle") or DEFAULT_SETTLE) / SECOND_US
         scanned = await asyncio.to_thread(self._find, trigger)
         ready = await asyncio.to_thread(tracker.update, scanned, self._now(), settle_s)
         for start in range(0, len(ready), EVENT_BATCH_SIZE):

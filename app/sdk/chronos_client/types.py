@@ -59,6 +59,8 @@ class AdoptedMachine(TypedDict):
     """The jobs whose lines exist, as `namespace/name`."""
     removed_jobs: list[str]
     """The jobs whose lines were removed."""
+    switched_off: dict[str, Literal["disabled", "paused", "held"]]
+    """The jobs whose lines exist but do not run, each with the reason."""
     changed_files: list[str]
     """The crontabs that differ from their copy, if they are not followed."""
     problems: list[LineProblem]
@@ -88,6 +90,8 @@ class AdoptionResult(TypedDict):
     """The lines of an adopted machine that run, and the problems of the others."""
 
     lines: list[AdoptedLine]
+    switched_off: dict[str, Literal["disabled", "paused", "held"]]
+    """The jobs whose lines stay off, each with the reason."""
     problems: list[LineProblem]
 
 
@@ -10029,7 +10033,7 @@ class Rule(TypedDict):
     runs, with their output), `warning` (successful runs with warnings) and `approval`
     (waiting approvals) are reported only if listed. `not_done` uses done_by, `long` uses
     longer_than, and `budget` uses objective. `experiment` is for failures that a chaos
-    experiment injected.
+    experiment injected. `failed` includes tables that have lost a column or their rows.
     """
     jobs: NotRequired[list[str]]
     """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
@@ -10124,7 +10128,7 @@ class RuleRequest(TypedDict):
     runs, with their output), `warning` (successful runs with warnings) and `approval`
     (waiting approvals) are reported only if listed. `not_done` uses done_by, `long` uses
     longer_than, and `budget` uses objective. `experiment` is for failures that a chaos
-    experiment injected.
+    experiment injected. `failed` includes tables that have lost a column or their rows.
     """
     jobs: NotRequired[list[str]]
     """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
@@ -12215,8 +12219,8 @@ class Trigger(TypedDict):
     allow. The trigger then accepts no other events.
     """
     settle: NotRequired[str]
-    """How long a file must stay unchanged before it counts as complete, such as 30s. The
-    default is about a second.
+    """How long a file must stay unchanged before it counts as complete, such as 5s. The default
+    is a minute.
     """
     connection: NotRequired[str]
     """The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. The
@@ -12324,8 +12328,8 @@ class TriggerRequest(TypedDict):
     allow. The trigger then accepts no other events.
     """
     settle: NotRequired[str]
-    """How long a file must stay unchanged before it counts as complete, such as 30s. The
-    default is about a second.
+    """How long a file must stay unchanged before it counts as complete, such as 5s. The default
+    is a minute.
     """
     connection: NotRequired[str]
     """The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. The

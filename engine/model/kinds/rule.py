@@ -53,7 +53,8 @@ class RuleSpec(Spec):
     """The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` (successful
     runs, with their output), `warning` (successful runs with warnings) and `approval` (waiting
     approvals) are reported only if listed. `not_done` uses done_by, `long` uses longer_than, and
-    `budget` uses objective. `experiment` is for failures that a chaos experiment injected."""
+    `budget` uses objective. `experiment` is for failures that a chaos experiment injected. `failed`
+    includes tables that have lost a column or their rows."""
     jobs: JobNames = ()
     tags: JobTags = ()
     namespaces: Annotated[Names, Field(json_schema_extra=reference_schema("namespace"))] = ()

@@ -22,6 +22,7 @@ from engine.model.events.hooks import SenderName
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import check_reference
 from engine.model.kinds.rule import is_within, span_of
+from engine.model.resource import Resource
 from engine.model.validation.checked import (
     Description,
     Duration,
@@ -33,6 +34,7 @@ from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
 
 KEY_MAX: Final = 200
+DEFAULT_SETTLE: Final = "1m"
 
 
 @kind("trigger", plural="triggers")
@@ -87,8 +89,8 @@ class TriggerSpec(ConnectionMixin, Spec):
     """Watch for new files, such as /data/in/*.csv, in a directory that the nodes' settings allow.
     The trigger then accepts no other events."""
     settle: Duration = ""
-    """How long a file must stay unchanged before it counts as complete, such as 30s. The default is
-    about a second."""
+    """How long a file must stay unchanged before it counts as complete, such as 5s. The default is
+    a minute."""
     connection: Annotated[str, Field(json_schema_extra=reference_schema("connection"))] = ""
     """The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. The
     trigger then accepts no other events."""
@@ -221,3 +223,9 @@ class TriggerSpec(ConnectionMixin, Spec):
     def job_in(self, namespace: str) -> str:
         """Return the trigger's job as `namespace/name`, defaulting to the given namespace."""
         return self.job if "/" in self.job else f"{namespace}/{self.job}"
+
+
+def job_of_trigger(trigger: Resource) -> str:
+    """Return the job that a stored trigger starts, as `namespace/name`."""
+    name = str(trigger.body["job"])
+    return name if "/" in name else f"{trigger.namespace}/{name}"

@@ -16,7 +16,7 @@ from engine.core.durations import format_duration
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.migrations.behaviors import Behavior
 from engine.state.migrations.slurm_scripts import EDITED_SLURM_SCRIPT
-from engine.state.migrations.stricter_starts import GUARDED_STEP
+from engine.state.migrations.stricter_starts import FILES_WAIT, GUARDED_STEP
 from engine.state.state import State, UpgradeNotice
 
 CHANGES: Final[dict[str, str]] = {
@@ -29,6 +29,10 @@ CHANGES: Final[dict[str, str]] = {
     EDITED_SLURM_SCRIPT: (
         "files beside its code should now last, but its edited Slurm script deletes them, so take "
         "the template's script again"
+    ),
+    FILES_WAIT: (
+        "new files no longer start it while it is disabled, so enable it, with the schedule "
+        "@manually if only files should start it"
     ),
     GUARDED_STEP: (
         "a step is skipped if its true or false edge is not taken, whatever else leads to it"

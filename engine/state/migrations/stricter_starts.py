@@ -6,15 +6,25 @@ from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any, Final
 
+from engine.model.kinds.trigger import job_of_trigger
 from engine.model.workflows.workflow import AdjacentStep, IncomingEdges, bypasses
 from engine.state.state import State
 
 GUARDED_STEP: Final = "guarded_step"
+FILES_WAIT: Final = "files_wait"
 
 
 def note_stricter_starts(state: State) -> None:
     """Find the jobs that relied on starts which are now held back. No job is changed."""
+    started_by_files = {
+        job_of_trigger(trigger)
+        for trigger in state.resources.values()
+        if trigger.kind == "trigger" and trigger.body.get("files")
+        if trigger.body.get("enabled", True)
+    }
     for job in state.jobs.values():
+        if not job.enabled and f"{job.namespace}/{job.name}" in started_by_files:
+            state.add_upgrade_notice(job, FILES_WAIT)
         target = job.spec.target
         if job.spec.is_workflow and target and _ignored_a_condition(target.options):
             state.add_upgrade_notice(job, GUARDED_STEP)

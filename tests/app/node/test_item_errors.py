@@ -6,6 +6,7 @@ In each test the first item fails, and the second must still be processed.
 from __future__ import annotations
 
 from contextlib import closing
+from itertools import count
 from types import SimpleNamespace
 
 import pytest
@@ -137,6 +138,7 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
         await post_ok(
             client, "triggers", {"name": name, "job": "invoice", "files": f"{tmp_path}/*.a"}
         )
+    assert (await client.post("/api/v1/jobs/default/invoice/enable")).is_success
     injector.fail(FileWatcher, "_find", lambda _, trigger: trigger.name == "bad")
     (tmp_path / "new.a").write_text("1")
     watcher = FileWatcher(
@@ -144,6 +146,7 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
         WatchedFolders([tmp_path]),
         api_node.store.view,
         api_node.gate.writer(EventWrites),
+        count(0, 60).__next__,
         checkpoints=tmp_path / "seen",
     )
     for _ in range(2):

@@ -16,7 +16,7 @@ from engine.model.jobs.job import unsaved_job
 from engine.model.jobs.target_document import recorded_document
 from engine.model.workflows.workflow import step_job
 from engine.state.messages.cluster import Barrier
-from engine.state.messages.jobs import CreateJobs
+from engine.state.messages.jobs import CreateJobs, DisableJob
 from engine.state.migrations.behaviors import worker_wait_us
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import HTTP, Machine, dispatch
@@ -132,6 +132,26 @@ def test_a_behavior_without_an_equivalent_raises_one_alarm_until_an_edit(level, 
     assert all(text in alarm.message for text in ("default/a behaves differently", *changes))
     machine.edit(description="checked", **fields)
     assert [*upgrade_alarms(machine.view)] == []
+
+
+@pytest.mark.parametrize(
+    ("is_disabled", "trigger", "alarms"),
+    [
+        (True, {"files": "/in/*"}, 1),
+        (False, {"files": "/in/*"}, 0),
+        (True, {"files": "/in/*", "enabled": False}, 0),
+        (True, {}, 0),
+    ],
+)
+def test_a_disabled_job_that_files_used_to_start_raises_an_alarm(is_disabled, trigger, alarms):
+    machine = Machine(7)
+    machine.add()
+    machine.save("trigger/default/t", job="a", **trigger)
+    if is_disabled:
+        machine.ok(DisableJob(id="job_a"))
+    machine.level = LEVEL
+    machine.do(Barrier())
+    assert len([*upgrade_alarms(machine.view)]) == alarms
 
 
 @pytest.mark.parametrize(("schedule", "alarms"), [("@manually", 1), ("@daily", 0)])

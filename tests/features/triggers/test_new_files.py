@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import time
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -20,8 +21,12 @@ from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
 from engine.core.clock import SystemClock
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
+from engine.core.system.processes import HAS_PROC
 from tests.kit.api_node import ApiNode, scratch_api_node
 from tests.kit.cluster import wait_for
+from tests.kit.features.triggers import start_due_batches
+
+JOB = {"name": "import", "schedule": "@yearly", "url": "http://127.0.0.1:9/"}
 
 
 def open_node(data_dir, config=None):
@@ -30,8 +35,7 @@ def open_node(data_dir, config=None):
 
 
 async def create_file_trigger(api_node: ApiNode, client: Any, pattern: Path) -> FileWatcher:
-    job = {"name": "import", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
-    assert (await client.post("/api/v1/jobs", json=job)).is_success
+    assert (await client.post("/api/v1/jobs", json=JOB)).is_success
     trigger = {"name": "t", "job": "import", "files": str(pattern)}
     assert (await client.post("/api/v1/triggers", json=trigger)).is_success
     wait_for_file_clock()
@@ -44,13 +48,14 @@ def wait_for_file_clock():
     wait_for(lambda: time.clock_gettime_ns(coarse_clock) > now_ns)
 
 
-def new_watcher(api_node: ApiNode, folder: Path) -> FileWatcher:
-    """Return a new file watcher, as after a restart or on another node."""
+def new_watcher(api_node: ApiNode, folder: Path, now=None) -> FileWatcher:
+    """Return a new file watcher, as after a restart. By default, its scans are a minute apart."""
     return FileWatcher(
         "n",
         WatchedFolders([folder]),
         api_node.store.view,
         api_node.gate.writer(EventWrites),
+        now or count(0, 60).__next__,
         checkpoints=folder / "seen",
     )
 
@@ -159,7 +164,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
     settings = {"scheduler": {"watched_folders": shared, "namespace_folders": assigned}}
     async with open_node(tmp_path / "node", load_config(None, settings)) as (api_node, client):
         for namespace in ("alpha", "beta"):
-            job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+            job = JOB | {"name": "a"}
             assert (
                 await client.post("/api/v1/jobs", json=job | {"namespace": namespace})
             ).is_success
@@ -186,6 +191,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
             folders,
             api_node.store.view,
             api_node.gate.writer(EventWrites),
+            count(0, 60).__next__,
             checkpoints=tmp_path / "seen",
         )
         for _ in range(2):
@@ -282,14 +288,7 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
         await create_file_trigger(api_node, client, tmp_path / "*.csv")
         assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
         wait_for_a_later_ctime(tmp_path)
-        watcher = FileWatcher(
-            "n",
-            WatchedFolders([tmp_path]),
-            api_node.store.view,
-            api_node.gate.writer(EventWrites),
-            lambda: now,
-            checkpoints=tmp_path / "seen",
-        )
+        watcher = new_watcher(api_node, tmp_path, lambda: now)
         for text in ("1", "1,2", "1,2,3"):
             (tmp_path / "a.csv").write_text(text)
             await watcher.report_new_files()
@@ -299,6 +298,65 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
         now += 2
         await watcher.report_new_files()
         assert [json.loads(text)["data"]["size"] for text in queued_events(api_node)] == [5]
+
+
+def queued_sizes(api_node):
+    return [json.loads(text)["data"]["size"] for text in queued_events(api_node)]
+
+
+async def test_an_upload_that_stalls_starts_one_run_on_the_whole_file(tmp_path):
+    now = 0.0
+    async with open_node(tmp_path / "node") as (api_node, client):
+        await create_file_trigger(api_node, client, tmp_path / "*.csv")
+        watcher = new_watcher(api_node, tmp_path, lambda: now)
+        for rows, stall_s in ((500, 7), (800, 59), (1000, 60)):
+            assert queued_sizes(api_node) == []
+            (tmp_path / "a.csv").write_text("\n" * rows)
+            await watcher.report_new_files()
+            now += stall_s
+            await watcher.report_new_files()
+        assert queued_sizes(api_node) == [1000]
+
+
+@pytest.mark.skipif(not HAS_PROC, reason="only Linux lists the open files")
+@pytest.mark.parametrize("name", ["a.csv", "a.part", "target"])
+async def test_a_file_waits_for_its_writer_but_not_for_a_reader(tmp_path, name):
+    async with open_node(tmp_path / "node") as (api_node, client):
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
+        with (tmp_path / name).open("wb", buffering=0) as upload:
+            upload.write(b"half")
+            if name == "target":
+                (tmp_path / "a.csv").symlink_to(name)
+            else:
+                (tmp_path / name).rename(tmp_path / "a.csv")
+            (tmp_path / "other.csv").write_text("1")
+            await scan(watcher, 4)
+            assert queued_sizes(api_node) == [1]
+            upload.write(b"rest")
+            await scan(watcher, 4)
+        with (tmp_path / "a.csv").open():
+            await scan(watcher, 4)
+        assert queued_sizes(api_node) == [1, 8]
+
+
+async def test_files_wait_while_their_job_is_disabled(tmp_path):
+    async with open_node(tmp_path / "node") as (api_node, client):
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
+        (tmp_path / "queued.csv").write_text("1")
+        await scan(watcher)
+        assert (await client.post("/api/v1/jobs/default/import/disable")).is_success
+        for name, text in (("a.csv", "12"), ("a.csv", "123"), ("removed.csv", "1234")):
+            (tmp_path / name).write_text(text)
+            await scan(watcher)
+        (tmp_path / "removed.csv").unlink()
+        start_due_batches(api_node)
+        assert api_node.store.view.open_executions() == []
+
+        assert (await client.post("/api/v1/jobs/default/import/enable")).is_success
+        await scan(watcher)
+        assert queued_sizes(api_node) == [1, 3]
+        start_due_batches(api_node)
+        assert len(api_node.store.view.open_executions()) == 1
 
 
 async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
