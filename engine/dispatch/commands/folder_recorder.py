@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import heapq
-import tempfile
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import IO, Final, NamedTuple
@@ -15,9 +14,9 @@ from engine.core import limits
 from engine.core.english import abridged_list
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
 from engine.dispatch.commands.result_files import HAS_SECRET
-from engine.dispatch.secrets.file_search import FileSearch, SecretFound
+from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
-from engine.dispatch.secrets.secret_files import has_only_secrets, redacted_log
+from engine.dispatch.secrets.secret_files import has_only_secrets
 from engine.files.folder_contents import (
     CACHE_MARKERS,
     ToolCaches,
@@ -62,7 +61,10 @@ class FolderRecorder:
     Its methods block, and raise `FolderNotStored` or `OSError`.
     """
 
-    def __init__(self, start: FolderStart, secrets: Sequence[str], save: SaveContent):
+    def __init__(
+        self, start: FolderStart, secrets: Sequence[str], save: SaveContent, *, is_step: bool
+    ):
+        self._is_step = is_step
         self._start, self._secrets, self._save = start, tuple(secrets), save
         self.caches = ToolCaches(start.code)
         self._search = FileSearch(secrets)
@@ -118,23 +120,17 @@ class FolderRecorder:
             self.refuse(path, HAS_SECRET)
         elif not self._search.is_in_file(file):
             self._store_file(path, file, size, entry)
-        elif is_log(path):
-            self._store_redacted_log(path, file, entry)
-        # Later runs would silently get the earlier version of a file that is already stored.
-        elif path not in self._start.stored and has_only_secrets(file, self._secrets):
-            self.keep(path)
+        elif self._can_leave_out(path, file):
             self._with_secrets.append(path)
         else:  # the rest of it may be state, such as a refresh token beside a password
             self.refuse(path, HAS_SECRET)
 
-    def _store_redacted_log(self, path: str, log: IO[bytes], entry: Entry) -> None:
-        with tempfile.TemporaryFile() as copy:
-            try:
-                copy.writelines(redacted_log(log, self._secrets, self._search))
-            except SecretFound:
-                self.refuse(path, HAS_SECRET)
-            else:
-                self._store_file(path, copy, copy.tell(), entry)
+    def _can_leave_out(self, path: str, file: IO[bytes]) -> bool:
+        """Return whether later work can do without a file that has a secret."""
+        if path in self._start.stored or path in self._start.code:  # it would get that version
+            return False
+        # A later step that finds no `.env` would silently use its defaults.
+        return has_only_secrets(file, self._secrets, allows_names=not self._is_step)
 
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
@@ -253,7 +249,7 @@ class FolderRecorder:
             self._folders -= {*filter(self._is_in_cache, self._folders)}
 
     def _add_empty_folders(self) -> None:
-        kept = self._present.difference(self._with_secrets) | self._folders
+        kept = self._present | self._folders
         in_use = {folder for path in kept for folder in folders_above(path)}
         for path in sorted(self._folders - in_use):
             earlier = self._start.stored.get(path)

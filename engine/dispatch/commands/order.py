@@ -22,7 +22,7 @@ from engine.model.runs.working_folder import Commits, FolderChanges
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
-from engine.model.workflows.workflow import owner_name, workflow_id
+from engine.model.workflows.workflow import is_step, owner_name, workflow_id
 
 if TYPE_CHECKING:
     from engine.logs.writer import LogWriter
@@ -110,6 +110,10 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     def owner_in(self, area: Area) -> str:
         """Return the namespace under which nodes store the attempt's content of some kind."""
         return workflow_id(self.job_id) if area is Area.FOLDERS else self.namespace
+
+    @property
+    def is_step(self) -> bool:
+        return is_step(self.job_id)
 
     @property
     def folder_owner(self) -> str:

@@ -293,9 +293,10 @@ class Workspace:
                 f"it wrote ../{name}, which is outside its working folder and does not last; "
                 "use a path inside it, or name the folder above as the job's code"
             )
-        folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes, self._order.folder_owner)
+        order = self._order
+        folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes, order.folder_owner)
         try:
-            changes, warnings = folder.record(self._order.redacted_texts, save)
+            changes, warnings = folder.record(order.redacted_texts, save, is_step=order.is_step)
         except FolderNotStored as refusal:
             return ran.unstored(f"{refusal}{self._leave(CODE_VARIABLE)}")
         except OSError as error:

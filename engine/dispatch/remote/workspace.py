@@ -189,7 +189,8 @@ class RemoteWorkspace:
         try:
             code = await self._files.code_archive(self._order)
             async with self._folder_start(code) as start:
-                folder = ArchivedFolder(start, FolderRecorder(start, secrets, save))
+                recorder = FolderRecorder(start, secrets, save, is_step=self._order.is_step)
+                folder = ArchivedFolder(start, recorder)
                 results = await self._read(archive, secrets, folder)
                 changes, warnings = await asyncio.to_thread(folder.finish)
         except NotReady as error:  # a new leader may still be catching up

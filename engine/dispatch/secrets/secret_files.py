@@ -1,49 +1,38 @@
-"""Handles the two kinds of files that lose no data when a run's secrets are kept out of them."""
+"""Recognizes the files that hand a run's secrets to a program, and have no other content."""
 
 from __future__ import annotations
 
-import io
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO, Final
 
-from engine.dispatch.secrets.file_search import FileSearch, SecretFound
-from engine.dispatch.secrets.redactor import redact
+from engine.dispatch.secrets.secret_matcher import passwords_in
 
-CHUNK_BYTES: Final = 1 << 20
+BYTES_MAX: Final = 1 << 20
 _MARK: Final = "\0"
-_ONLY_A_MARK: Final = re.compile(rf"""((export +)?[A-Za-z_][\w.-]* *[=:] *)?["']?{_MARK}["']?""")
+_NAMED_MARK: Final = re.compile(rf"""(export +)?[A-Za-z_][\w.-]* *[=:] *["']?{_MARK}["']?""")
 
 
-def has_only_secrets(file: IO[bytes], secrets: Sequence[str]) -> bool:
-    r"""Return whether a file has nothing but secrets, alone or after their names.
+def has_only_secrets(file: IO[bytes], secrets: Sequence[str], *, allows_names: bool) -> bool:
+    r"""Return whether a file has nothing but secrets, and perhaps a name before each.
 
-    >>> has_only_secrets(io.BytesIO(b"export KEY='s3cr3t'\n"), ["s3cr3t"])
+    >>> from io import BytesIO
+    >>> has_only_secrets(BytesIO(b"export KEY='s3cr3t'\n"), ["s3cr3t"], allows_names=True)
     True
-    >>> has_only_secrets(io.BytesIO(b"KEY=s3cr3t\nLAST_ID=7\n"), ["s3cr3t"])
+    >>> has_only_secrets(BytesIO(b"KEY=s3cr3t\nLAST_ID=7\n"), ["s3cr3t"], allows_names=True)
     False
     """
     file.seek(0)
-    text = file.read(CHUNK_BYTES).decode(errors="replace")
+    text = file.read(BYTES_MAX).decode(errors="replace")
     if file.read(1):
         return False
-    for secret in sorted(filter(None, map(str.strip, secrets)), key=len, reverse=True):
+    values = {each.strip() for secret in secrets for each in (secret, *passwords_in(secret))}
+    for value in sorted(filter(None, values), key=len, reverse=True):
         with suppress(ValueError, RecursionError):  # a program may format a JSON secret anew
-            if json.loads(text) == json.loads(secret):
+            if json.loads(text) == json.loads(value):
                 return True
-        text = text.replace(secret, _MARK)
-    return all(map(_ONLY_A_MARK.fullmatch, filter(None, map(str.strip, text.splitlines()))))
-
-
-def redacted_log(log: IO[bytes], secrets: Sequence[str], search: FileSearch) -> Iterator[bytes]:
-    """Yield a log with `***` in place of the secrets, or raise `SecretFound` if one remains."""
-    log.seek(0)
-    while chunk := log.read(CHUNK_BYTES) + log.readline(CHUNK_BYTES):
-        if search.is_in_file(io.BytesIO(chunk)):
-            text = redact(chunk.decode(errors="surrogateescape"), secrets)
-            chunk = text.encode(errors="surrogateescape")
-            if search.is_in_file(io.BytesIO(chunk)):
-                raise SecretFound
-        yield chunk
+        text = text.replace(value, _MARK)
+    lines = filter(None, map(str.strip, text.splitlines()))
+    return all(line == _MARK or (allows_names and _NAMED_MARK.fullmatch(line)) for line in lines)

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import json
 import re
-from base64 import b64encode, urlsafe_b64encode
+from base64 import b64decode, b64encode, urlsafe_b64encode
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from typing import Final
 from urllib.parse import unquote
 
@@ -42,11 +43,15 @@ _PASSWORD: Final = re.compile(
 _JSON_FIELD: Final = re.compile(
     r'"([\w -]+)"\s*:\s*("(?:[^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})+")'
 )
-_SETTING_LINE: Final = re.compile(
-    r"""(?m)^[ \t]*(?:export +)?([\w.-]+) *[=:] *["']?([^\s"']+)["']?[ \t\r]*$"""
+_SETTING: Final = re.compile(
+    r"""(?m)(?:^|;)[ \t]*(?:export +)?([\w.-]+) *[=:] *(?:"([^"\n]*)"|'([^'\n]*)'|([^\s;]+))"""
 )
-_NO_PASSWORD: Final = re.compile(r".{0,7}|[a-z_ -]+|(\w+://|[/$]|\{\{).*", re.DOTALL)
-"""Matches the values of settings that are short, names, URLs, paths or placeholders."""
+"""Matches a line of a dotenv, INI or YAML file, or a pair of a connection string."""
+_PASSWORD_NAME: Final = re.compile(
+    r"(pass(word|wd|phrase)?|pwd|secret|token|(api|access|account|private|secret).?key)$", re.I
+)
+_PLACEHOLDERS: Final = ("${", "{{")
+_BASE64: Final = re.compile(r"[A-Za-z0-9+/=\s]{32,}")
 _WEB_URL: Final = re.compile(r"https?://(?:([^\s/@:]*)@)?[^\s/?]*(\S*)", re.IGNORECASE)
 _HEXADECIMAL: Final = re.compile(r"(?=.*[a-f])[0-9a-f-]+", re.IGNORECASE)
 _WORD_BOUNDARY: Final = re.compile(r"[a-z](?=[A-Z0-9])|[A-Z](?=[0-9])|[0-9](?=[A-Za-z])")
@@ -154,7 +159,7 @@ class SecretMatcher:
 def passwords_in(secret: str) -> Iterator[str]:
     """Yield the passwords and tokens in a URL, connection string or file of settings.
 
-    Programs print them alone. One that is also another part of a URL, such as the user's name, is
+    Programs print them alone. One that is also another part of it, such as the user's name, is
     an ordinary word in a log.
 
     >>> [*passwords_in("postgresql://etl:s3cr%40t@db/shop"), *passwords_in("host=db password=abcd")]
@@ -172,15 +177,42 @@ def passwords_in(secret: str) -> Iterator[str]:
         password = match[match.lastindex or 0]
         if secret.count(password) == 1:
             yield password
-    fields = [(name, json.loads(value)) for name, value in _JSON_FIELD.findall(secret)]
-    lines = _SETTING_LINE.findall(secret) if "\n" in secret.strip() else []
-    for name, value in (*fields, *lines):
-        if is_sensitive(name) and not _NO_PASSWORD.fullmatch(value):
+    settings = [*_settings_in(secret)]
+    harmless = {value for name, value in settings if not _is_password(name, value)}
+    for name, value in settings:
+        if _WEB_URL.fullmatch(value):  # others, such as that of an OAuth server, are public
+            yield from passwords_in(value) if "hook" in name.lower() else ()
+        elif _is_password(name, value) and value not in harmless:
             yield value
+    if decoded := _decoded_text(secret):
+        yield decoded
+        yield from passwords_in(decoded)
+
+
+def _settings_in(secret: str) -> Iterator[tuple[str, str]]:
+    """Yield the names and values in a secret that is a whole file of settings."""
+    for name, written in _JSON_FIELD.findall(secret):
+        yield name, json.loads(written)
+    for name, *values in _SETTING.findall(secret):
+        yield name, "".join(values)
+
+
+def _is_password(name: str, value: str) -> bool:
+    """Return whether a setting is confidential. A `unique_key`, for example, names a column."""
+    if _PASSWORD_NAME.search(name):
+        return len(value) >= ENDING_MIN and not value.startswith(_PLACEHOLDERS)
+    return is_sensitive(name) and _is_token(value)
+
+
+def _decoded_text(secret: str) -> str:
+    """Return the text of a secret that is a Base64-encoded file, or else ""."""
+    with suppress(ValueError):  # a random key decodes to no text
+        return b64decode(secret).decode().strip() if _BASE64.fullmatch(secret) else ""
+    return ""
 
 
 def _is_token(part: str) -> bool:
-    """Return whether a part of a URL is long and looks random, unlike a name or a date."""
+    """Return whether a text is long and looks random, unlike a name or a date."""
     if len(part) < WRAPPED_MIN:
         return False
     looks_random = len(_WORD_BOUNDARY.findall(unquote(part))) * _WORD_LENGTH > len(part)

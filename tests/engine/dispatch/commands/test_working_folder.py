@@ -16,6 +16,7 @@ from engine.dispatch.commands.work_area import WorkArea
 from engine.dispatch.commands.workspace import Workspaces
 from engine.files.code_archive import NewMember, write_archive
 from engine.files.store import Area, ContentId, ContentStore
+from engine.model.workflows.workflow import step_job_id
 from tests.kit.commands import ALL, WatchedLog, unrelated_order
 
 SHOW = "find . -mindepth 1 | sort | tr '\\n' ' '"
@@ -27,7 +28,7 @@ class Machine:
     def __init__(self, folder):
         self.store, self.archive = ContentStore(folder, SystemClock()), folder / "code.tar"
         self.runner = CommandRunner(ALL, workspaces=Workspaces(WorkArea(folder), self))
-        self.commits, self.notices = (), []
+        self.job_id, self.commits, self.notices = "job_a", (), []
         self.deploy({"main.sh": "one"})
 
     def deploy(self, files):
@@ -46,7 +47,7 @@ class Machine:
     async def run(self, line, commits=None, **how):
         folder = self.commits if commits is None else commits
         order = structs.replace(unrelated_order(line, **how), code="code", folder=folder)
-        order = structs.replace(order, job_id="job_a", code_us=10**15)
+        order = structs.replace(order, job_id=self.job_id, code_us=10**15)
         ran = await self.runner.run(order, WatchedLog(self.notices.append))
         if ran.folder and commits is None:
             self.commits += ((ran.folder.layer,),)
@@ -211,11 +212,27 @@ async def test_a_json_secret_that_a_program_has_formatted_is_left_out(machine):
     assert (ran.storage_error, "sa.json" in ran.report.warnings[0]) == ("", True)
 
 
-@pytest.mark.parametrize("lines", [1, 60_000])
-async def test_a_log_lasts_with_its_secrets_redacted(machine, lines):
-    line = f'yes "Login: $TOKEN, $(printf $TOKEN | base64), 2 rows" | head -{lines} > a.log'
-    assert (await machine.run(line, **SECRET)).storage_error == ""
-    assert await machine.output("uniq -c a.log") == f"{lines} Login: ***, ***, 2 rows"
+async def test_a_file_is_not_left_out_if_later_work_would_read_another(machine):
+    assert (
+        "main.sh cannot be" in (await machine.run("echo $TOKEN > main.sh", **SECRET)).storage_error
+    )
+    machine.job_id = step_job_id("job_a", "setup")
+    assert ".env cannot be" in (await machine.run("echo KEY=$TOKEN > .env", **SECRET)).storage_error
+    assert (await machine.run("echo $TOKEN > key", **SECRET)).storage_error == ""
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        '{"replication_key": "SystemModstamp"}',
+        "unique_key: SystemModstamp",
+        "SESSION_ZONE=Europe/Berlin",
+    ],
+)
+async def test_a_harmless_setting_in_a_secret_may_be_in_the_data(machine, setting):
+    line = "echo SystemModstamp,Europe/Berlin > a.csv"
+    ran = await machine.run(line, **SECRET | {"secrets": {"default/t": setting}})
+    assert (ran.storage_error, ran.report.warnings) == ("", ())
 
 
 @pytest.mark.parametrize(
@@ -227,6 +244,11 @@ async def test_a_log_lasts_with_its_secrets_redacted(machine, lines):
         ('{"api_key": "passw0rd"}', '{"start": 7, "api_key": "passw0rd"}'),
         ("target: dev\n  password: passw0rd\n", "target: prod\n  password: passw0rd\n"),
         ("HOST=dev\nAPI_KEY='passw0rd'", "HOST=prod\nAPI_KEY='passw0rd'"),
+        ("DB_PASSWORD=$passw0rd # since May", "user: ann\npassword: $passw0rd"),
+        ("A=1\nDB_PASSWORD='correct horse'", "user: ann\npassword: correct horse"),
+        ("AccountName=shop;AccountKey=/passw0rd==;Suffix=net", '{"key": "/passw0rd=="}'),
+        ("A=1\nHOOK_URL=https://a.invalid/x7Kq9mPz2LwR8vNc", "POST /x7Kq9mPz2LwR8vNc"),
+        ("eyJwcml2YXRlX2tleSI6ICJwYXNzdzByZCJ9", "used passw0rd"),
         ("passw0rd1234", '{"auth": "ZXRsOnBhc3N3MHJkMTIzNA=="}'),
     ],
 )
@@ -251,6 +273,7 @@ async def test_a_part_of_a_secret_and_its_escaped_forms_are_found(machine, secre
         ".git/config",
         "token.json",
         "app.conf",
+        "sent.log",
     ],
 )
 async def test_a_secret_in_any_other_file_fails_the_run(machine, name):
