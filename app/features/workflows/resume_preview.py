@@ -8,7 +8,7 @@ from graphlib import TopologicalSorter
 from app.features.workflows.schemas import ResumeStep
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.model.workflows.workflow import Graph, Step, StepStatus, is_instant_step
-from engine.state.rules.steps import evaluate_join
+from engine.state.rules.joins import evaluate_join
 
 
 def preview_steps(graph: Graph, done: Checkpoint, reasons: Mapping[str, str]) -> list[ResumeStep]:

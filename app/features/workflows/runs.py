@@ -24,7 +24,7 @@ from engine.model.workflows.step_output import NestedTooDeeply, parse_output, sh
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
 from engine.state.flow_progress import Progress
 from engine.state.flows import Items
-from engine.state.rules.steps import evaluate_join
+from engine.state.rules.joins import evaluate_join
 
 OUTPUT_SHOWN: Final = 10_000
 PENDING: Final = "pending"

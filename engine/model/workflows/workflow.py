@@ -88,6 +88,11 @@ class AdjacentStep(NamedTuple):
         """Whether the edge is one of the two branches of a condition."""
         return self.when in ("true", "false")
 
+    @property
+    def is_guard(self) -> bool:
+        """Whether the edge keeps its step from starting if it is not taken."""
+        return self.is_branch or self.when == "failure"
+
 
 class Graph:
     """The step graph of one version of a workflow.
@@ -202,8 +207,19 @@ def bypasses(before: IncomingEdges, guard: AdjacentStep, edge: AdjacentStep) -> 
 
 def _branches_to(before: IncomingEdges, edge: AdjacentStep) -> set[AdjacentStep]:
     """Return the `true` and `false` edges on all paths that end with an incoming edge."""
-    edges = reachable([edge], lambda later: before.get(later.node, ()))
-    return {earlier for earlier in edges if earlier.is_branch}
+    return {earlier for earlier in edges_to(before, [edge]) if earlier.is_branch}
+
+
+def edges_to(before: IncomingEdges, edges: Iterable[AdjacentStep]) -> list[AdjacentStep]:
+    """Return the edges on all paths that end with one of some incoming edges."""
+    return reachable(edges, lambda later: before.get(later.node, ()))
+
+
+def fallbacks_in(before: IncomingEdges, edges: Iterable[AdjacentStep]) -> set[str]:
+    """Return the steps that lead to some incoming edges only if they fail."""
+    earlier = edges_to(before, edges)
+    failing = {edge.node for edge in earlier if edge.when == "failure"}
+    return failing - {edge.node for edge in earlier if edge.when != "failure"}
 
 
 def _referenced_steps(nodes: Iterable[str], expressions: str) -> frozenset[str]:

@@ -16,7 +16,7 @@ from engine.core.durations import format_duration
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.migrations.behaviors import Behavior
 from engine.state.migrations.slurm_scripts import EDITED_SLURM_SCRIPT
-from engine.state.migrations.stricter_starts import FILES_WAIT, GUARDED_STEP
+from engine.state.migrations.stricter_starts import FAILURE_BRANCH, FILES_WAIT, GUARDED_STEP
 from engine.state.state import State, UpgradeNotice
 
 CHANGES: Final[dict[str, str]] = {
@@ -29,6 +29,10 @@ CHANGES: Final[dict[str, str]] = {
     EDITED_SLURM_SCRIPT: (
         "files beside its code should now last, but its edited Slurm script deletes them, so take "
         "the template's script again"
+    ),
+    FAILURE_BRANCH: (
+        "a step behind failure edges runs only if one is taken, and a step that a failure's "
+        "branch leads to no longer needs the failed step"
     ),
     FILES_WAIT: (
         "new files no longer start it while it is disabled, so enable it, with the schedule "

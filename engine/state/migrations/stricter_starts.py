@@ -1,4 +1,4 @@
-"""Adds a notice to each job that log level 8 no longer starts, or skips a step of, in some case."""
+"""Adds a notice to each job that log level 8 starts, or whose steps it starts, by other rules."""
 
 from __future__ import annotations
 
@@ -6,11 +6,19 @@ from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any, Final
 
+from engine.model.jobs.job import Job
 from engine.model.kinds.trigger import job_of_trigger
-from engine.model.workflows.workflow import AdjacentStep, IncomingEdges, bypasses
+from engine.model.workflows.workflow import (
+    AdjacentStep,
+    IncomingEdges,
+    bypasses,
+    edges_to,
+    fallbacks_in,
+)
 from engine.state.state import State
 
 GUARDED_STEP: Final = "guarded_step"
+FAILURE_BRANCH: Final = "failure_branch"
 FILES_WAIT: Final = "files_wait"
 
 
@@ -26,26 +34,43 @@ def note_stricter_starts(state: State) -> None:
         if not job.enabled and f"{job.namespace}/{job.name}" in started_by_files:
             state.add_upgrade_notice(job, FILES_WAIT)
         target = job.spec.target
-        if job.spec.is_workflow and target and _ignored_a_condition(target.options):
-            state.add_upgrade_notice(job, GUARDED_STEP)
+        if job.spec.is_workflow and target:
+            _note_joins(state, job, target.options)
 
 
-def _ignored_a_condition(workflow: Mapping[str, Any]) -> bool:
-    """Return whether a step could start although its `true` or `false` edge was not taken.
-
-    It reads the stored options, because validating them depends on a node's extensions.
-    """
+def _note_joins(state: State, job: Job, workflow: Mapping[str, Any]) -> None:
+    """Read the stored options, because validating them depends on a node's extensions."""
     before = defaultdict[str, list[AdjacentStep]](list)
     for edge in workflow.get("edges", ()):
         source = AdjacentStep(edge["source_node"], edge.get("condition", "success"))
         before[edge["target_node"]].append(source)
-    for name, edges in before.items():
-        join = workflow["nodes"][name].get("condition", "all_success")
-        for guard in (edge for edge in edges if edge.is_branch and join != "any_success"):
-            others = (edge for edge in edges if edge != guard)
-            if join != "all_success" or not all(_excludes(before, guard, edge) for edge in others):
-                return True
+    joins = [
+        (workflow["nodes"][name].get("condition", "all_success"), before[name]) for name in before
+    ]
+    joins = [(join, edges) for join, edges in joins if join != "any_success"]
+    if any(_ignored_a_condition(before, join, edges) for join, edges in joins):
+        state.add_upgrade_notice(job, GUARDED_STEP)
+    if any(_depends_on_a_failure(before, join, edges) for join, edges in joins):
+        state.add_upgrade_notice(job, FAILURE_BRANCH)
+
+
+def _ignored_a_condition(before: IncomingEdges, join: str, edges: list[AdjacentStep]) -> bool:
+    """Return whether a step could start although its `true` or `false` edge was not taken."""
+    for guard in (edge for edge in edges if edge.is_branch):
+        others = (edge for edge in edges if edge != guard)
+        if join != "all_success" or not all(_excludes(before, guard, edge) for edge in others):
+            return True
     return False
+
+
+def _depends_on_a_failure(before: IncomingEdges, join: str, edges: list[AdjacentStep]) -> bool:
+    """Return whether a `failure` edge meets another edge at a step, or was ignored there."""
+    if any(edge.when == "failure" for edge in edges):
+        return len(edges) > 1 or join != "all_success"
+    if join != "all_success" or len(edges) == 1:
+        return False
+    required = {edge.node for edge in edges_to(before, edges) if edge.when == "success"}
+    return any(required & fallbacks_in(before, [edge]) for edge in edges)
 
 
 def _excludes(before: IncomingEdges, first: AdjacentStep, second: AdjacentStep) -> bool:

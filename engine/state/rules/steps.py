@@ -1,13 +1,8 @@
-"""Advances a workflow run when a step starts or ends, within the same log entry.
-
-Whether a step starts depends on how its predecessors ended. Each edge is taken, not taken, or
-blocked. It is blocked if its step failed where success was required, or was skipped because another
-step failed. A `true` or `false` edge that is not taken also guards its step against the others.
-"""
+"""Advances a workflow run when a step starts or ends, within the same log entry."""
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Generator
 from typing import Final
 
 from msgspec import structs
@@ -22,7 +17,6 @@ from engine.model.workflows.workflow import (
     Graph,
     Step,
     StepStatus,
-    bypasses,
     graph_of,
     is_instant_step,
 )
@@ -35,6 +29,7 @@ from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult, StepSettled
 from engine.state.remote_attempts import may_still_run
 from engine.state.repeats import supersede_steps
+from engine.state.rules.joins import READY, SKIPPED, evaluate_join, join_without_guards
 from engine.state.rules.resumes import prepare_retry, remember_for_retry
 from engine.state.rules.working_folders import continue_folder
 from engine.state.state import State
@@ -42,8 +37,6 @@ from engine.state.state import State
 FINAL: Final = frozenset(
     {StepStatus.SUCCESS, StepStatus.FAILED, StepStatus.SKIPPED, StepStatus.CANCELLED}
 )
-_READY: Final = Step(status=StepStatus.READY)
-_SKIPPED: Final = Step(status=StepStatus.SKIPPED)
 _OVER_RUN_LIMIT: Final = unavailable(
     f"was dropped because the outputs of this run exceed {limits.RUN_OUTPUTS.amount} in total"
 )
@@ -78,10 +71,10 @@ def _initial_step(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
     if (reused := flow.known.pop(name, None)) is not None:
         return reused
     if flow.abort and (flow.is_draining or name not in graph.cleanup):
-        return structs.replace(_SKIPPED, error=flow.abort.reason)
+        return structs.replace(SKIPPED, error=flow.abort.reason)
     if is_instant_step(graph.nodes[name]):
         return Step(status=StepStatus.SUCCESS, started_us=at, ended_us=at)
-    return _READY
+    return READY
 
 
 def set_step(flow: Flow, graph: Graph, name: str, step: Step, rules: Rules) -> None:
@@ -108,7 +101,7 @@ def set_step(flow: Flow, graph: Graph, name: str, step: Step, rules: Rules) -> N
             if after.node not in flow.steps:
                 over = AdjacentStep(name, after.when)
                 fate = _evaluate_successor(flow, graph, after.node, over, rules)
-                if fate is _READY:
+                if fate is READY:
                     fate = _initial_step(flow, graph, after.node, step.ended_us)
                 if fate is not None:
                     changed.append((after.node, fate))
@@ -141,75 +134,8 @@ def _evaluate_successor(
     if rules.conditions_guard_steps:
         step = evaluate_join(graph, join, edges, flow.steps)
     else:
-        step = _join_without_guards(join, edges, flow.steps)
-    return step if is_last or step is _READY else None
-
-
-def evaluate_join(
-    graph: Graph, join: str, edges: Sequence[AdjacentStep], steps: Mapping[str, Step]
-) -> Step:
-    """Return whether a step is ready or skipped, given its finished predecessors."""
-    guards = [
-        edge for edge in edges if edge.is_branch and _edge_state(steps[edge.node], edge) is None
-    ]
-    others = [edge for edge in edges if edge not in guards]
-    step = _join_without_guards(join, others, steps)
-    if step is not _READY or join.startswith("any"):
-        return step
-    is_free = all(_is_bypassed(graph, guard, others, steps) for guard in guards)
-    return _READY if is_free else _SKIPPED
-
-
-def _is_bypassed(
-    graph: Graph, guard: AdjacentStep, edges: Sequence[AdjacentStep], steps: Mapping[str, Step]
-) -> bool:
-    """Return whether the branch that a condition took instead has led to the same step."""
-    return any(
-        branch.node in steps and steps[branch.node].output == branch.when
-        for edge in edges
-        if _edge_state(steps[edge.node], edge) is not None
-        for branch in bypasses(graph.before, guard, edge)
-    )
-
-
-def _join_without_guards(
-    join: str, edges: Sequence[AdjacentStep], steps_by_name: Mapping[str, Step]
-) -> Step:
-    steps = [steps_by_name[edge.node] for edge in edges]
-    if join.endswith("complete"):
-        begins = any(step.status is not StepStatus.SKIPPED or step.error for step in steps)
-        return _READY if begins else _SKIPPED
-    ways = [_edge_state(step, edge) for step, edge in zip(steps, edges, strict=True)]
-    is_blocked = False in ways
-    if True in ways and not (is_blocked and join == "all_success"):
-        return _READY
-    if not is_blocked:
-        return _SKIPPED
-    index = ways.index(False)
-    return structs.replace(_SKIPPED, error=_skip_reason(edges[index].node, steps[index]))
-
-
-def _edge_state(step: Step, edge: AdjacentStep) -> bool | None:
-    """Return True if a workflow edge is taken, or False if a failure blocks it.
-
-    Return None if another branch was taken.
-    """
-    is_success = step.status is StepStatus.SUCCESS
-    if step.status is StepStatus.SKIPPED:
-        return False if step.error else None
-    if edge.when == "complete":
-        return True
-    if edge.when == "failure":
-        return None if is_success else True
-    if not is_success:
-        return False
-    return True if edge.when in ("success", step.output) else None
-
-
-def _skip_reason(name: str, step: Step) -> str:
-    if step.status is StepStatus.SKIPPED:
-        return step.error
-    return f"{name} " + ("was cancelled" if step.status is StepStatus.CANCELLED else "failed")
+        step = join_without_guards(join, edges, flow.steps)
+    return step if is_last or step is READY else None
 
 
 def finish_step(state: State, event: ExecutionEnded) -> None:
@@ -322,4 +248,4 @@ def next_step_to_undo(flow: Flow, graph: Graph, rules: Rules) -> str:
 def start_compensation(flow: Flow, graph: Graph, name: str, rules: Rules) -> None:
     """Start the compensating step that undoes the step `name`."""
     flow.undone[name] = None
-    set_step(flow, graph, graph.undoing[name], _READY, rules)
+    set_step(flow, graph, graph.undoing[name], READY, rules)

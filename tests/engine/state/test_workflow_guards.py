@@ -105,3 +105,43 @@ def test_the_upgrade_names_the_workflows_that_it_changes(edges, join, alarms):
     machine.level = 8
     machine.do(Barrier())
     assert ["skipped" in alarm.message for alarm in upgrade_alarms(machine.view)] == [True] * alarms
+
+
+ALERTED = "a -> bad, bad -> c, a -> alert: failure, bad -> alert: failure, c -> alert: failure"
+MIRRORED = "bad -> mirror: failure, bad -> load, mirror -> load"
+RESTORED = "backup -> bad, backup -> restore, bad -> restore: failure"
+
+
+@pytest.mark.parametrize(
+    ("edges", "join", "if_it_fails", "if_it_succeeds"),
+    [
+        (ALERTED, "all_success", "a alert bad", "a bad c"),
+        (ALERTED, "all_complete", "a alert bad", "a bad c"),
+        (ALERTED, "any_complete", "a alert bad", "a bad c"),
+        (MIRRORED, "all_success", "bad load mirror", "bad load"),
+        ("bad -> m: failure, bad -> t, t -> z, m -> z", "all_success", "bad m z", "bad t z"),
+        ("bad -> b, b -> end, bad -> end: failure", "all_success", "bad end", "b bad end"),
+        (RESTORED, "all_success", "backup bad restore", "backup bad"),
+        # The report is no fallback, because it also follows a success.
+        ("bad -> r: complete, r -> z, bad -> z", "all_success", "bad r", "bad r z"),
+        (f"bad2 -> load, {MIRRORED}", "all_success", "bad bad2 mirror", "bad bad2 load"),
+    ],
+)
+def test_a_failure_edge_is_a_branch(edges, join, if_it_fails, if_it_succeeds):
+    machine = workflow(edges, join)
+    machine.answer = lambda _name, _run: "ok"
+    assert sent(machine) == if_it_succeeds
+    machine = workflow(edges, join)
+    machine.answer = lambda name, _run: None if "bad" in name else "ok"
+    machine.run()
+    assert " ".join(sorted({*names(machine)})) == if_it_fails
+
+
+@pytest.mark.parametrize(
+    ("edges", "alarms"), [(MIRRORED, 1), (RESTORED, 1), ("a -> b: failure, a -> c", 0)]
+)
+def test_the_upgrade_names_the_workflows_whose_failure_edges_change(edges, alarms):
+    machine = workflow(edges, level=7)
+    machine.level = 8
+    machine.do(Barrier())
+    assert len([*upgrade_alarms(machine.view)]) == alarms

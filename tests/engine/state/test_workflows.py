@@ -426,32 +426,48 @@ def graphs(draw):
 
 def expected(nodes, edges, broken):
     """Reference implementation that returns the outcome of each step."""
-    fates = {}
+    fates, ancestry, blockers = {}, {}, {}
+
+    def leading_to(some):
+        return {*some}.union(*(ancestry[source] for source, _ in some))
+
     for name, node in nodes.items():  # edges only lead to later nodes
-        before = []
+        before = set()
         for edge in edges:
             ends, _, when = edge.partition(": ")
             source, _, target = ends.partition(" -> ")
             if target == name:
-                before.append((fates[source], when or "success"))
+                before.add((source, when or "success"))
+        ancestry[name] = leading_to(before)
+        taken = {(source, when) for source, when in before if (fates[source], when) in TAKEN}
+        blocked = {
+            (source, when)
+            for source, when in before
+            if fates[source] == "blocked" or (fates[source], when) == ("failed", "success")
+        }
+        causes = {edge: blockers.get(edge[0], {edge[0]}) for edge in blocked}
+        unfailed = {source for source, when in before - taken - blocked if when == "failure"}
+        is_handler = any(when == "failure" for _, when in taken)
+        if is_handler:
+            blocked = {(source, when) for source, when in blocked if when != "failure"}
+        fallbacks = {source for source, when in leading_to(taken) if when == "failure"}
+        fallbacks -= {source for source, when in leading_to(taken) if when != "failure"}
+        if all(causes[edge] <= fallbacks for edge in blocked):
+            blocked = set()
+        merged = {source for source, when in leading_to(taken | blocked) if when != "failure"}
+        is_guarded = unfailed and not is_handler and not unfailed & merged
         can_begin = {
-            "all_success": lambda taken, blocked, _ran: taken and not blocked,
-            "any_success": lambda taken, _blocked, _ran: taken,
-            "all_complete": lambda _taken, _blocked, ran: ran,
-            "any_complete": lambda _taken, _blocked, ran: ran,
+            "all_success": taken and not blocked and not is_guarded,
+            "any_success": taken,
+            "all_complete": (taken or blocked) and not is_guarded,
+            "any_complete": taken or blocked,
         }[node["condition"]]
-        taken = [fate for fate, when in before if (fate, when) in TAKEN]
-        blocked = [
-            fate
-            for fate, when in before
-            if fate == "blocked" or (fate, when) == ("failed", "success")
-        ]
-        ran = [fate for fate, _ in before if fate != "skipped"]
-        if not before or can_begin(taken, blocked, ran):
+        if not before or can_begin:
             fates[name] = "failed" if name in broken else "success"
+        elif blocked and "success" in node["condition"]:  # others only wait for completion
+            fates[name], blockers[name] = "blocked", set().union(*causes.values())
         else:
-            # A failure never blocks a step that only waits for completion.
-            fates[name] = "blocked" if blocked and "success" in node["condition"] else "skipped"
+            fates[name] = "skipped"
     return fates
 
 
