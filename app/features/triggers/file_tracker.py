@@ -132,6 +132,7 @@ class FileTracker:
         unfinished = open_for_writing(tracked.file.path for tracked in ready)
         for path in unfinished:
             present[path].seen_s = now_s
+        ready.sort(key=lambda tracked: (tracked.file.modified_ns, tracked.file.path))
         return [tracked for tracked in ready if tracked.file.path not in unfinished]
 
     def _track(self, file: ScannedFile, now_s: float) -> TrackedFile:

@@ -25,7 +25,7 @@ from app.features.triggers.file_tracker import FileTracker, ScannedFile, Tracked
 from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
 from engine.core import limits
-from engine.core.clock import SECOND_US, rfc3339
+from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.containment import contained, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
@@ -51,6 +51,7 @@ class FileWatcher:
         view: the cluster state, with the triggers.
         events: passes events to triggers.
         now: returns monotonic seconds.
+        clock: tells whether a job is paused.
         checkpoints: the directory in which the known files are saved across restarts.
     """
 
@@ -62,6 +63,7 @@ class FileWatcher:
         events: EventWrites,
         now: Callable[[], float] = time.monotonic,
         *,
+        clock: Clock,
         checkpoints: Path,
     ):
         self._node = node
@@ -69,6 +71,7 @@ class FileWatcher:
         self._view = view
         self._events = events
         self._now = now
+        self._clock = clock
         self._checkpoints = checkpoints
         self._trackers: dict[str, FileTracker] = {}
         """File trackers by trigger key."""
@@ -111,9 +114,10 @@ class FileWatcher:
             self._rejected &= present
 
     def _is_held(self, trigger: Resource) -> bool:
-        """Return whether a trigger's new files wait until it resumes, or its job is enabled."""
+        """Return whether a trigger's new files wait until it resumes, or its job can run again."""
         job = self._view.job(job_of_trigger(trigger))
-        return bool(self._view.suspension(trigger.key) or (job and not job.enabled))
+        is_off = job and (not job.enabled or self._view.pause_at(job, self._clock.now_us()))
+        return bool(is_off or self._view.suspension(trigger.key))
 
     async def _poll(self, trigger: Resource) -> None:
         since_ns, tracker = trigger.created_us * 1_000, self._trackers.get(trigger.key)

@@ -44,5 +44,6 @@ def file_watcher(node: NodeContext) -> FileWatcher:
         WatchedFolders(settings.watched_folders, settings.namespace_folders),
         node.view,
         node.get(_events),
+        clock=node.clock,
         checkpoints=node.data_dir / "file-triggers",
     )

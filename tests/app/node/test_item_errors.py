@@ -147,6 +147,7 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
         api_node.store.view,
         api_node.gate.writer(EventWrites),
         count(0, 60).__next__,
+        clock=api_node.clock,
         checkpoints=tmp_path / "seen",
     )
     for _ in range(2):

@@ -56,6 +56,7 @@ def new_watcher(api_node: ApiNode, folder: Path, now=None) -> FileWatcher:
         api_node.store.view,
         api_node.gate.writer(EventWrites),
         now or count(0, 60).__next__,
+        clock=api_node.clock,
         checkpoints=folder / "seen",
     )
 
@@ -192,6 +193,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
             api_node.store.view,
             api_node.gate.writer(EventWrites),
             count(0, 60).__next__,
+            clock=api_node.clock,
             checkpoints=tmp_path / "seen",
         )
         for _ in range(2):
@@ -357,6 +359,21 @@ async def test_files_wait_while_their_job_is_disabled(tmp_path):
         assert queued_sizes(api_node) == [1, 3]
         start_due_batches(api_node)
         assert len(api_node.store.view.open_executions()) == 1
+
+
+async def test_files_that_arrive_during_a_pause_count_once_and_in_order(tmp_path):
+    async with open_node(tmp_path / "node") as (api_node, client):
+        watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
+        pause = {"scope": "job:default/import", "for": "1h"}
+        assert (await client.post("/api/v1/pauses", json=pause)).is_success
+        for second, (name, text) in enumerate([("b", "1"), ("b", "123"), ("a", "12")]):
+            (tmp_path / f"{name}.csv").write_text(text)
+            os.utime(tmp_path / f"{name}.csv", (second, second))
+            await scan(watcher)
+        (stored,) = api_node.store.view.pauses_for(api_node.store.view.job("default/import"))
+        assert (await client.delete(f"/api/v1/pauses/{stored.id}")).is_success
+        await scan(watcher)
+        assert queued_sizes(api_node) == [3, 2]
 
 
 async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
