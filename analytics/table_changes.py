@@ -4,7 +4,8 @@ A table is compared with the same table of the run before. A change counts only 
 was the usual one, so neither a return to normal nor a table that varies all the time is reported.
 
 A table without rows is judged as the metric `NAME.rows`, whose detector learns that weekends or
-nights are empty. That needs a history, so a new table is reported here when it is first empty.
+nights are empty. That needs a history, so a new table is reported here when it is empty for
+the first time in seven runs.
 """
 
 from __future__ import annotations
@@ -30,6 +31,8 @@ EXPLANATION: Final = (
 )
 COMPARED_RUNS: Final = 10
 USUAL_SHARE: Final = 0.8
+USUAL_STREAK: Final = 7
+"""A state is also usual after so many runs in a row, which is longer than a working week."""
 RUNS_NEEDED: Final = COMPARED_RUNS + RUNS_TO_RESOLVE
 LISTED_CHANGES: Final = 5
 _INTEGER: Final = re.compile(r"U?(TINY|SMALL|BIG|HUGE)INT|U?INTEGER")
@@ -112,7 +115,9 @@ def _lasting_changes(runs: list[_Columns], now_us: Instant) -> Iterator[tuple[_C
 
 
 def _is_first_without_rows(earlier: list[_Columns], now: _Columns) -> bool:
-    return not now.table.profile.rows and all(columns.table.profile.rows for columns in earlier)
+    return not now.table.profile.rows and all(
+        columns.table.profile.rows for columns in earlier[-USUAL_STREAK:]
+    )
 
 
 def _changes(earlier: list[_Columns], now: _Columns) -> Iterator[_Change]:
@@ -136,7 +141,7 @@ def _changes(earlier: list[_Columns], now: _Columns) -> Iterator[_Change]:
 
 
 def _is_usual(held: list[bool]) -> bool:
-    return sum(held) >= USUAL_SHARE * len(held)
+    return sum(held) >= USUAL_SHARE * len(held) or all(held[-USUAL_STREAK:])
 
 
 def _is_undone(change: _Change, later: _Columns) -> bool:

@@ -94,6 +94,12 @@ def test_a_column_that_an_empty_table_lost_is_reported_when_the_rows_return():
     assert anomaly.evidence == "orders-2027-01-03.parquet has lost the column amount"
 
 
+@pytest.mark.parametrize("lacking", [EMPTY, "id:BIGINT"])
+def test_a_loss_is_reported_again_after_seven_good_runs(lacking):
+    [anomaly] = anomalies(*[lacking] * 3, *[USUAL] * 7, lacking)
+    assert (anomaly.execution_id, anomaly.is_data_loss) == ("exe_10", True)
+
+
 def test_a_bound_of_zero_allows_an_empty_table():
     tables = [table(0, USUAL, "csv"), table(1, EMPTY, "csv")]
     goals = [MetricGoal(name="orders.rows", at_least=0)]
