@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
+from engine.core.ids import JobId
 from engine.model.adoption import Adoption
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.state.machines import adoption_of
@@ -51,6 +52,16 @@ def note(state: State, command: NoteCrontabs, context: Context) -> Decision:
 
 def _not_adopted(host: str) -> Rejected:
     return Rejected(code="NOT_FOUND", message=f"{host} is not adopted", field="host")
+
+
+def keep_line_off(state: State, job_id: JobId, actor: str) -> Iterator[Event]:
+    """Note that a user has disabled a job which was off only because its line was removed."""
+    for adoption in [*state.adoptions.values()]:
+        status = adoption.status
+        if job_id in status.disabled and job_id in status.removed and actor != adoption.actor:
+            disabled = tuple(other for other in status.disabled if other != job_id)
+            changed = structs.replace(adoption, status=structs.replace(status, disabled=disabled))
+            yield AdoptionChanged(host=adoption.host, adoption=changed)
 
 
 def note_early_exit(state: State, run: Execution, result: AttemptResult) -> Iterator[Event]:

@@ -28,6 +28,7 @@ from engine.state.messages.jobs import (
 from engine.state.messages.pauses import JobsPaused
 from engine.state.pause_index import pauses_for, remove_pause
 from engine.state.referrers import index_steps, unindex_steps
+from engine.state.rules.adoptions import keep_line_off
 from engine.state.rules.dependencies import (
     reject_if_referenced,
     sort_by_dependencies,
@@ -271,6 +272,8 @@ def disable(state: State, command: DisableJob, context: Context) -> Decision:
         yield from supersede(state, command.superseded)
         yield from cancel_pending_scheduled_runs(state, job, context)
         yield JobSwitched(job=as_disabled(state, job), next_us=None)
+    elif context.rules.remembers_released_machines:
+        yield from keep_line_off(state, job.id, context.actor)
     return Accepted(value=job.version)
 
 

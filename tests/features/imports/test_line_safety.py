@@ -110,6 +110,23 @@ async def test_no_way_of_rewriting_a_disabled_line_starts_it(server, edits):
     assert (await server.next_minute(), len(server.alarms())) == ([], 1)
 
 
+async def test_a_job_that_is_disabled_while_its_line_is_away_stays_off(server):
+    await server.follow(INVOICES)
+    await server.edit(ROOT, "")
+    await server.switch_off("invoices", "disable")
+    await server.edit(ROOT, crontab(INVOICES))
+    assert await server.next_minute() == []
+
+
+async def test_a_disabled_line_does_not_return_beside_an_edit_of_a_similar_one(server):
+    await server.follow(INVOICES)
+    await server.switch_off("invoices", "disable")
+    await server.edit(ROOT, crontab("invoices --draft"))
+    await server.resume("invoices-2")
+    await server.edit(ROOT, crontab(f"{INVOICES} -q", "invoices --draft -q"))
+    assert (await server.next_minute(), len(server.alarms())) == ([], 2)
+
+
 async def test_a_disabled_line_is_not_started_by_its_former_version(server):
     await server.follow(INVOICES)
     await server.edit(ROOT, crontab(f"{INVOICES} 2>&1"))

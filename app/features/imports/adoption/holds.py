@@ -109,10 +109,15 @@ class Holds:
         status: the status that the previous sync has left.
         off_lines: the machine's jobs that users have switched off.
         unpaired: its jobs that have no line now.
+        added: the documents of the lines that have no job yet.
     """
 
     def __init__(
-        self, status: CrontabStatus, off_lines: Sequence[OffLine], unpaired: Iterable[Job]
+        self,
+        status: CrontabStatus,
+        off_lines: Sequence[OffLine],
+        unpaired: Iterable[Job],
+        added: Iterable[Document],
     ):
         self._status = status
         self._off = [(off, Command.of(job_document(off.job))) for off in off_lines]
@@ -123,6 +128,7 @@ class Holds:
             for job in self._just_lost.values()
             if off_ids and job.id not in off_ids
         ]
+        self._added = [*map(Command.of, added)] if self._replaced else []
 
     def cause(self, document: Document, job: Job | None) -> OffLine | None:
         """Return the job for which a line is held. `job` is the line's own, if it has one."""
@@ -132,9 +138,14 @@ class Holds:
         similar = [off for off, other in self._off if command.resembles(other)]
         causes = [off for off in similar if off.job.id in self._just_lost]
         # Otherwise, a line that takes the place of a running one is an edit of that one.
-        if not (causes or any(map(command.resembles, self._replaced))):
+        if similar and not (causes or self._replaces_a_running_line(command)):
             causes = [off for off in similar if job is None or self._has_left_after(off.job, job)]
         return min(causes, key=lambda off: (off.until_us is not None, off.from_us), default=None)
+
+    def _replaces_a_running_line(self, command: Command) -> bool:
+        """Return False too if more similar lines came than went, since any may be the extra one."""
+        replaced = sum(map(command.resembles, self._replaced))
+        return replaced >= max(1, sum(map(command.resembles, self._added)))
 
     def _is_returning(self, job: Job) -> bool:
         is_off = any(off.job.id == job.id for off, _ in self._off)

@@ -211,7 +211,8 @@ class CrontabSync:
             takes_over=self._takes_over,
         )
         lines = [(item, jobs.pop(job_id) if job_id else None) for item, job_id in pairs]
-        holds = Holds(status, off_lines, unpaired=jobs.values())
+        added = (item.document or {} for item, job in lines if job is None)
+        holds = Holds(status, off_lines, unpaired=jobs.values(), added=added)
         planned = []
         for item, job in lines:
             is_new = job is None or self._is_half_created(job)

@@ -28,7 +28,7 @@ def watching_worker(view: View, adoption: Adoption) -> Worker | None:
 
 
 def adoption_alarms(view: View, adoption: Adoption, now: Instant) -> Iterator[Alarm]:
-    """Yield a machine's alarms. While it has no worker, the alarm about that is enough."""
+    """Yield a machine's alarms. While it has no worker, what that has reported is left out."""
     host, status = adoption.host, adoption.status
     command = "chronosctl cron adopt" + (" --follow" if adoption.follows else "")
     if adoption.namespace != "default":
@@ -37,6 +37,15 @@ def adoption_alarms(view: View, adoption: Adoption, now: Instant) -> Iterator[Al
     def alarm(code: AlarmCode, message: str, subject: str = host) -> Alarm:
         return Alarm(code, message, subject, adoption.namespace)
 
+    for job in filter(None, map(view.job, status.jobs)):
+        if job.enabled and (hold := hold_of(view, adoption, job, now)):
+            name = f"{job.namespace}/{job.name}"
+            yield alarm(
+                AlarmCode.CRONTAB_LINE_HELD,
+                f"{name} in {status.jobs[job.id]} on {host} is held: {hold.note}; to run it, use "
+                f"chronosctl job resume {name}, or to keep it off, chronosctl job disable {name}",
+                f"{host}:{job.id}",
+            )
     if watching_worker(view, adoption) is None:
         # The machine has a worker, but not the one that was trusted with its crontabs.
         if any(f"host={host}" in worker.labels and not worker.is_lost for worker in view.workers()):
@@ -60,15 +69,6 @@ def adoption_alarms(view: View, adoption: Adoption, now: Instant) -> Iterator[Al
             f"{', '.join(files[:FILES_NAMED])}{more}; to apply that, run {command} there, with "
             "--follow to apply all later changes too",
         )
-    for job in filter(None, map(view.job, status.jobs)):
-        if job.enabled and (hold := hold_of(view, adoption, job, now)):
-            name = f"{job.namespace}/{job.name}"
-            yield alarm(
-                AlarmCode.CRONTAB_LINE_HELD,
-                f"{name} in {status.jobs[job.id]} on {host} is held: {hold.note}; to run it, use "
-                f"chronosctl job resume {name}, or to keep it off, chronosctl job disable {name}",
-                f"{host}:{job.id}",
-            )
     # A file with several bad lines raises one alarm.
     by_file = groupby(status.problems if adoption.follows else (), lambda problem: problem.file)
     for file, (first, *others) in islice(by_file, FILE_ALARMS_MAX):
