@@ -36,8 +36,8 @@ REMEDY: Final = (
     "fresh: true"
 )
 SECRET_REMEDY: Final = (
-    "keep the secret out of it, delete it before the end, or write it outside the working folder; "
-    "if the value is not confidential, pass it as a plain variable"
+    "keep the secret out of it, or delete it before the end; if the value is not confidential, "
+    "pass it as a plain variable"
 )
 
 
