@@ -70,16 +70,15 @@ def _without_handled_failures(graph: Graph, edges: _Edges, steps: _Steps) -> _Ed
 
 
 def _blocking_steps(graph: Graph, blocked: Iterable[AdjacentStep], steps: _Steps) -> set[str]:
-    """Return the failed steps because of which some edges are blocked."""
+    """Return the steps whose failure or cancellation has blocked some edges."""
 
     def earlier(later: AdjacentStep) -> list[AdjacentStep]:
         if steps[later.node].status is not StepStatus.SKIPPED:
             return []
-        ended = (edge for edge in graph.before[later.node] if edge.node in steps)
+        ended = (edge for edge in graph.before.get(later.node, ()) if edge.node in steps)
         return [edge for edge in ended if _edge_state(steps[edge.node], edge) is False]
 
-    names = {edge.node for edge in reachable(blocked, earlier)}
-    return {name for name in names if steps[name].status is not StepStatus.SKIPPED}
+    return {edge.node for edge in reachable(blocked, earlier) if not earlier(edge)}
 
 
 def _is_bypassed(graph: Graph, guard: AdjacentStep, edges: _Edges, steps: _Steps) -> bool:
