@@ -125,7 +125,7 @@ class DueBatches:
         """Return whether a batch has new files for a job that has been disabled since they came."""
         batch = self._view.event_batch(batch_id)
         job = self._view.job(batch.job_id) if batch else None
-        if batch is None or job is None or job.enabled:
+        if batch is None or job is None or not job.holds_new_files:
             return False
         trigger = self._view.resource(batch.trigger)
         return bool(trigger and trigger.body.get("files"))

@@ -116,6 +116,7 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     page.get_by_role("radio", name="File").click()
     idle(page)
     fill(page, "Path or pattern ∗", f"{inbox}/*.csv")
+    fill(page, "Wait until unchanged for", "1s")
     page.get_by_role("button", name="Create").click()
     expect(page.get_by_role("link", name="default/file-load-file")).to_be_visible()
     (inbox / "monday.csv").write_text("id\n7\n")

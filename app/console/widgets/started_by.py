@@ -10,6 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import plain
+from engine.timing.parse import MANUALLY
 
 
 def started_by(console: Console, job: Mapping[str, Any]) -> None:
@@ -26,7 +27,7 @@ def started_by(console: Console, job: Mapping[str, Any]) -> None:
             console.link(plain(name), "triggers", trigger=name)
     active = [trigger for trigger in triggers if trigger["enabled"]]
     if active and not job["enabled"]:
-        _disabled_warning(ref, watches_files=all(trigger["files"] for trigger in active))
+        _disabled_warning(job, watches_files=all(trigger["files"] for trigger in active))
 
 
 def warn_if_job_disabled(console: Console, ref: str, *, watches_files: bool) -> None:
@@ -36,11 +37,12 @@ def warn_if_job_disabled(console: Console, ref: str, *, watches_files: bool) -> 
     except ApiError:  # it does not exist, or the user may not read it
         return
     if not job["enabled"]:
-        _disabled_warning(ref, watches_files=watches_files)
+        _disabled_warning(job, watches_files=watches_files)
 
 
-def _disabled_warning(ref: str, *, watches_files: bool) -> None:
-    if watches_files:
+def _disabled_warning(job: Mapping[str, Any], *, watches_files: bool) -> None:
+    ref = f"{job['namespace']}/{job['name']}"
+    if watches_files and job["schedule"] != MANUALLY:
         st.info(f"{plain(ref)} is disabled, so new files wait until you enable it.")
         return
     st.warning(

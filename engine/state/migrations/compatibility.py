@@ -35,8 +35,8 @@ CHANGES: Final[dict[str, str]] = {
         "branch leads to no longer needs the failed step"
     ),
     FILES_WAIT: (
-        "new files no longer start it while it is disabled, so enable it, with the schedule "
-        "@manually if only files should start it"
+        "new files no longer start it while it is disabled, so enable it, or give it the "
+        "schedule @manually if only files should start it"
     ),
     GUARDED_STEP: (
         "a step is skipped if its true or false edge is not taken, whatever else leads to it"

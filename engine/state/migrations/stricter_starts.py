@@ -31,7 +31,7 @@ def note_stricter_starts(state: State) -> None:
         if trigger.body.get("enabled", True)
     }
     for job in state.jobs.values():
-        if not job.enabled and f"{job.namespace}/{job.name}" in started_by_files:
+        if job.holds_new_files and f"{job.namespace}/{job.name}" in started_by_files:
             state.add_upgrade_notice(job, FILES_WAIT)
         target = job.spec.target
         if job.spec.is_workflow and target:

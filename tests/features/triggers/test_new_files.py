@@ -361,6 +361,19 @@ async def test_files_wait_while_their_job_is_disabled(tmp_path):
         assert len(api_node.store.view.open_executions()) == 1
 
 
+async def test_files_start_a_workflow_that_has_no_schedule_and_was_never_enabled(tmp_path):
+    async with open_node(tmp_path / "node") as (api_node, client):
+        step = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
+        await client.post("/api/v1/workflows", json={"name": "flow", "nodes": {"load": step}})
+        trigger = {"name": "t", "job": "flow", "files": f"{tmp_path}/*.csv"}
+        assert (await client.post("/api/v1/triggers", json=trigger)).is_success
+        wait_for_file_clock()
+        (tmp_path / "a.csv").write_text("1")
+        await scan(new_watcher(api_node, tmp_path))
+        start_due_batches(api_node)
+        assert len(api_node.store.view.open_executions()) == 1
+
+
 async def test_files_that_arrive_during_a_pause_count_once_and_in_order(tmp_path):
     async with open_node(tmp_path / "node") as (api_node, client):
         watcher = await create_file_trigger(api_node, client, tmp_path / "*.csv")
