@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 from secrets import token_hex
 
 import pytest
@@ -174,6 +175,11 @@ def test_a_paused_leader_keeps_its_request_when_it_catches_up_from_a_snapshot(tm
         assert len(sink.arrivals) == 1
 
 
+def is_stopped(pid):
+    statuses = Path(f"/proc/{pid}/task").glob("*/status")
+    return all("State:\tT" in status.read_text() for status in statuses)
+
+
 def test_a_response_that_arrived_during_a_pause_is_no_timeout(tmp_path):
     with cluster(tmp_path, 1) as nodes, target() as sink:
         node = nodes.leader()
@@ -182,6 +188,7 @@ def test_a_response_that_arrived_during_a_pause_is_no_timeout(tmp_path):
         wait_for(lambda: sink.arrivals)
         os.kill(node.pid, signal.SIGSTOP)
         try:
+            wait_for(lambda: is_stopped(node.pid), what="the signal has reached every thread")
             sink.may_respond.set()
             time.sleep(4)  # past the timeout
         finally:
