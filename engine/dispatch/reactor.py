@@ -141,7 +141,14 @@ class Reactor:
                     ready(descriptor, mask)
                 except Exception as error:  # the attempt that uses the socket will time out
                     report_item_failure("socket", str(descriptor), error)
-        if self._due and min(self._due.values()) <= (now := self._clock.monotonic_us()):
+        if self._due:
+            self._run_due_timers()
+
+    def _run_due_timers(self) -> None:
+        now = self._clock.monotonic_us()
+        if now - self.woke_us > PAUSE_US:  # what arrived during a pause in a callback is unread
+            now = self.woke_us
+        if min(self._due.values()) <= now:
             for action in [action for action, due in self._due.items() if due <= now]:
                 if self._due.pop(action, None) is not None:  # an earlier action may cancel it
                     action()

@@ -79,3 +79,30 @@ def test_the_wall_clock_offset_is_refreshed_each_iteration() -> None:
     reactor.run_pending_calls()
     assert abs(reactor.wall_us(began_us) - began_us - clock.ahead_us) < 1_000_000
     reactor.close()
+
+
+def test_what_arrives_during_a_pause_in_a_callback_is_read_before_the_timers_fire() -> None:
+    class Paused(SystemClock):
+        paused_us = 0
+
+        def monotonic_us(self) -> int:
+            return super().monotonic_us() + self.paused_us
+
+    clock, (read, write), calls = Paused(), os.pipe(), []
+    reactor = Reactor(clock)
+
+    def receive(*_) -> None:
+        calls.append(os.read(read, 10))
+        if calls == [b"head"]:
+            clock.paused_us = 600_000_000
+            os.write(write, b"body")
+
+    reactor.watch(read, READ, receive)
+    reactor.call_after(300_000_000, lambda: calls.append("timeout"))
+    os.write(write, b"head")
+    reactor.wait(0)
+    reactor.wait(0)
+    assert calls == [b"head", b"body", "timeout"]
+    for descriptor in (read, write):
+        os.close(descriptor)
+    reactor.close()
