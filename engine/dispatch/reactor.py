@@ -146,7 +146,8 @@ class Reactor:
 
     def _run_due_timers(self) -> None:
         now = self._clock.monotonic_us()
-        if now - self.woke_us > PAUSE_US:  # what arrived during a pause in a callback is unread
+        if now - self.woke_us > PAUSE_US:
+            # The process was paused in a callback. Poll again before the later timeouts fire.
             now = self.woke_us
         if min(self._due.values()) <= now:
             for action in [action for action, due in self._due.items() if due <= now]:

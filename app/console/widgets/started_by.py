@@ -42,7 +42,7 @@ def warn_if_job_disabled(console: Console, ref: str, *, watches_files: bool) -> 
 
 def _disabled_warning(job: Mapping[str, Any], *, watches_files: bool) -> None:
     ref = f"{job['namespace']}/{job['name']}"
-    if watches_files and job["schedule"] != MANUALLY:
+    if watches_files and job["schedule"].strip().lower() != MANUALLY:
         st.info(f"{plain(ref)} is disabled, so new files wait until you enable it.")
         return
     st.warning(

@@ -632,7 +632,7 @@ class Job(Value, frozen=True, kw_only=True):
 
     @property
     def holds_new_files(self) -> bool:
-        """Whether its file triggers wait. A job without a schedule is often never enabled."""
+        """Whether it is disabled for file triggers. One without a schedule needs no enabling."""
         return not self.enabled and self.spec.has_schedule
 
     @property
