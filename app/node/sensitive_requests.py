@@ -55,6 +55,7 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
         job=job,
         sensitive=sensitive,
         gates_others=job.spec.as_cron and _gates_others(view, run, job),
+        lends_folder=job.spec.keeps_folder and bool(view.waited_for_by(job.id)),
     )
 
 

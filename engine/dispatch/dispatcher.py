@@ -54,6 +54,7 @@ class Request(Record, frozen=True, kw_only=True):
         checks_response: whether a success condition or a plugin needs the whole response.
         discards_output: whether the response is captured only for that check.
         gates_others: for a command with guards, whether other work or a period needs its success.
+        lends_folder: whether jobs that depend on this one may get its working folder.
     """
 
     execution: Execution
@@ -70,6 +71,7 @@ class Request(Record, frozen=True, kw_only=True):
     checks_response: bool = False
     discards_output: bool = False
     gates_others: bool = False
+    lends_folder: bool = False
 
     @property
     def stores_output(self) -> bool:

@@ -36,8 +36,11 @@ REMEDY: Final = (
     "fresh: true"
 )
 SECRET_REMEDY: Final = (
-    "keep the secret out of it, or delete it before the end; if the value is not confidential, "
-    "pass it as a plain variable"
+    "keep the secret out of it, or write it in each step that needs it and delete it before the "
+    "end; if the value is not confidential, pass it as a plain variable"
+)
+CODE_SECRET_REMEDY: Final = (
+    "it is a file of the code, so fill in a copy instead, and delete the copy before the end"
 )
 
 
@@ -58,13 +61,14 @@ class RecordedFolder(NamedTuple):
 class FolderRecorder:
     """Is given each path of a folder once, in any order. A path that it is not given was deleted.
 
-    Its methods block, and raise `FolderNotStored` or `OSError`.
+    Its methods block, and raise `FolderNotStored` or `OSError`. With `is_shared`, other steps or
+    jobs get the folder too.
     """
 
     def __init__(
-        self, start: FolderStart, secrets: Sequence[str], save: SaveContent, *, is_step: bool
+        self, start: FolderStart, secrets: Sequence[str], save: SaveContent, *, is_shared: bool
     ):
-        self._is_step = is_step
+        self._is_shared = is_shared
         self._start, self._secrets, self._save = start, tuple(secrets), save
         self.caches = ToolCaches(start.code)
         self._search = FileSearch(secrets)
@@ -129,8 +133,8 @@ class FolderRecorder:
         """Return whether later work can do without a file that has a secret."""
         if path in self._start.stored or path in self._start.code:  # it would get that version
             return False
-        # A later step that finds no `.env` would silently use its defaults.
-        return has_only_secrets(file, self._secrets, allows_names=not self._is_step)
+        # Another step or job that finds no `.env` would silently use its defaults.
+        return not self._is_shared and has_only_secrets(file, self._secrets)
 
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
@@ -203,7 +207,10 @@ class FolderRecorder:
         self._drop_marked_caches()
         for path, problem in sorted(self._problems.items()):
             reason = f"{self._shown(path)} cannot be: {problem}"
-            raise FolderNotStored(reason, SECRET_REMEDY if problem == HAS_SECRET else REMEDY)
+            if problem != HAS_SECRET:
+                raise FolderNotStored(reason)
+            is_code = path in self._start.code  # deleting it would last too
+            raise FolderNotStored(reason, CODE_SECRET_REMEDY if is_code else SECRET_REMEDY)
         self._add_empty_folders()
         for path in (self._start.code.keys() | self._start.stored.keys()) - self._present:
             if not self._is_in_cache(path):

@@ -64,6 +64,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     `code_us` is the time that its files get, so that `make` does not take them for new each day.
     `upstream` is None unless the command reads the files of earlier work.
     `folder` is what its working folder starts with, or None if its changes are not kept.
+    `shares_folder` is set if other steps, or jobs that depend on it, get that folder too.
     `cron_root` is set for a fire time of an adopted line, to the root directory of its machine.
     `may_leave_processes` is set for a plain command, which may start a daemon as under cron.
     `is_cron_line` is set for a command with `as_cron` and without retries.
@@ -93,6 +94,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     code_us: Instant = 0
     upstream: tuple[UpstreamFile, ...] | None = None
     folder: Commits | None = None
+    shares_folder: bool = False
     cron_root: str = ""
     written_command: str = ""
     may_leave_processes: bool = True
@@ -110,10 +112,6 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     def owner_in(self, area: Area) -> str:
         """Return the namespace under which nodes store the attempt's content of some kind."""
         return workflow_id(self.job_id) if area is Area.FOLDERS else self.namespace
-
-    @property
-    def is_step(self) -> bool:
-        return is_step(self.job_id)
 
     @property
     def folder_owner(self) -> str:
@@ -295,6 +293,7 @@ def order_of(request: Request) -> Order:
         dates=_date_variables(request, options.get("env") or {}),
         code=spec.code.digest if spec.code else "",
         code_us=request.job.updated_at if spec.code else 0,
+        shares_folder=request.lends_folder or is_step(execution.job_id),
         may_leave_processes=not (spec.code or execution.part),
         is_cron_line=as_cron and spec.retry_policy.max_attempts == 1,
         written_command=spec.target.options["run"] if "sendmail" in options else "",

@@ -140,7 +140,9 @@ class WorkingFolder:
         baseline = _Baseline(str(archive_path.absolute()), start.entries, stamps)
         self._baseline.write_bytes(msgspec.msgpack.encode(baseline))
 
-    def record(self, secrets: Sequence[str], save: SaveContent, *, is_step: bool) -> RecordedFolder:
+    def record(
+        self, secrets: Sequence[str], save: SaveContent, *, is_shared: bool
+    ) -> RecordedFolder:
         """Store what has changed since `fill`. It blocks.
 
         Raises:
@@ -162,7 +164,7 @@ class WorkingFolder:
             return RecordedFolder(None, [])
         with open_archive(Path(baseline.archive)) as archive:
             start = FolderStart(archive, Merged(baseline.entries, []), self._job)
-            recorder = FolderRecorder(start, secrets, save, is_step=is_step)
+            recorder = FolderRecorder(start, secrets, save, is_shared=is_shared)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})
             owner = self._folder.lstat().st_uid

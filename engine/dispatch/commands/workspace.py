@@ -296,7 +296,9 @@ class Workspace:
         order = self._order
         folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes, order.folder_owner)
         try:
-            changes, warnings = folder.record(order.redacted_texts, save, is_step=order.is_step)
+            changes, warnings = folder.record(
+                order.redacted_texts, save, is_shared=order.shares_folder
+            )
         except FolderNotStored as refusal:
             return ran.unstored(f"{refusal}{self._leave(CODE_VARIABLE)}")
         except OSError as error:

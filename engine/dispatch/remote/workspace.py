@@ -189,7 +189,7 @@ class RemoteWorkspace:
         try:
             code = await self._files.code_archive(self._order)
             async with self._folder_start(code) as start:
-                recorder = FolderRecorder(start, secrets, save, is_step=self._order.is_step)
+                recorder = FolderRecorder(start, secrets, save, is_shared=self._order.shares_folder)
                 folder = ArchivedFolder(start, recorder)
                 results = await self._read(archive, secrets, folder)
                 changes, warnings = await asyncio.to_thread(folder.finish)

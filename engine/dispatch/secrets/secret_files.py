@@ -15,13 +15,13 @@ _MARK: Final = "\0"
 _NAMED_MARK: Final = re.compile(rf"""(export +)?[A-Za-z_][\w.-]* *[=:] *["']?{_MARK}["']?""")
 
 
-def has_only_secrets(file: IO[bytes], secrets: Sequence[str], *, allows_names: bool) -> bool:
+def has_only_secrets(file: IO[bytes], secrets: Sequence[str]) -> bool:
     r"""Return whether a file has nothing but secrets, and perhaps a name before each.
 
     >>> from io import BytesIO
-    >>> has_only_secrets(BytesIO(b"export KEY='s3cr3t'\n"), ["s3cr3t"], allows_names=True)
+    >>> has_only_secrets(BytesIO(b"export KEY='s3cr3t'\n"), ["s3cr3t"])
     True
-    >>> has_only_secrets(BytesIO(b"KEY=s3cr3t\nLAST_ID=7\n"), ["s3cr3t"], allows_names=True)
+    >>> has_only_secrets(BytesIO(b"KEY=s3cr3t\nLAST_ID=7\n"), ["s3cr3t"])
     False
     """
     file.seek(0)
@@ -35,4 +35,4 @@ def has_only_secrets(file: IO[bytes], secrets: Sequence[str], *, allows_names: b
                 return True
         text = text.replace(value, _MARK)
     lines = filter(None, map(str.strip, text.splitlines()))
-    return all(line == _MARK or (allows_names and _NAMED_MARK.fullmatch(line)) for line in lines)
+    return all(line == _MARK or _NAMED_MARK.fullmatch(line) for line in lines)

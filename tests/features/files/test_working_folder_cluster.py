@@ -416,3 +416,17 @@ def test_a_redaction_finds_paths_and_goes_on_after_an_unreadable_folder(project)
     for name in ("***.txt", "link"):
         assert f"{name} in the working folder of default/named has the text" in done.stdout
     assert "a.log in the working folder of default/named has the text, and was del" in done.stdout
+
+
+def test_a_secret_s_file_is_left_out_only_if_no_other_work_would_miss_it(project):
+    command = {"run": 'echo "$SETTINGS" > .env', "env": {"SETTINGS": "${secret:settings}"}}
+    project.apply(
+        {"kind": "secret", "name": "settings", "value": "DB_HOST=prod.internal"},
+        job("alone", command, code="."),
+        job("lender", command, code="."),
+        job("borrower", "true", code=".", dependencies=["lender"]),
+        workflow("steps", write={"type": "script", "config": command}),
+    )
+    assert ".env" in project.succeed("alone")["warnings"][0]
+    for name in ("lender", "steps"):
+        assert ".env cannot be" in project.run(name)["error"]

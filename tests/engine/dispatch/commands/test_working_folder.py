@@ -16,7 +16,6 @@ from engine.dispatch.commands.work_area import WorkArea
 from engine.dispatch.commands.workspace import Workspaces
 from engine.files.code_archive import NewMember, write_archive
 from engine.files.store import Area, ContentId, ContentStore
-from engine.model.workflows.workflow import step_job_id
 from tests.kit.commands import ALL, WatchedLog, unrelated_order
 
 SHOW = "find . -mindepth 1 | sort | tr '\\n' ' '"
@@ -28,7 +27,7 @@ class Machine:
     def __init__(self, folder):
         self.store, self.archive = ContentStore(folder, SystemClock()), folder / "code.tar"
         self.runner = CommandRunner(ALL, workspaces=Workspaces(WorkArea(folder), self))
-        self.job_id, self.commits, self.notices = "job_a", (), []
+        self.commits, self.notices = (), []
         self.deploy({"main.sh": "one"})
 
     def deploy(self, files):
@@ -47,7 +46,7 @@ class Machine:
     async def run(self, line, commits=None, **how):
         folder = self.commits if commits is None else commits
         order = structs.replace(unrelated_order(line, **how), code="code", folder=folder)
-        order = structs.replace(order, job_id=self.job_id, code_us=10**15)
+        order = structs.replace(order, job_id="job_a", code_us=10**15)
         ran = await self.runner.run(order, WatchedLog(self.notices.append))
         if ran.folder and commits is None:
             self.commits += ((ran.folder.layer,),)
@@ -212,13 +211,10 @@ async def test_a_json_secret_that_a_program_has_formatted_is_left_out(machine):
     assert (ran.storage_error, "sa.json" in ran.report.warnings[0]) == ("", True)
 
 
-async def test_a_file_is_not_left_out_if_later_work_would_read_another(machine):
-    assert (
-        "main.sh cannot be" in (await machine.run("echo $TOKEN > main.sh", **SECRET)).storage_error
-    )
-    machine.job_id = step_job_id("job_a", "setup")
-    assert ".env cannot be" in (await machine.run("echo KEY=$TOKEN > .env", **SECRET)).storage_error
-    assert (await machine.run("echo $TOKEN > key", **SECRET)).storage_error == ""
+async def test_a_file_of_the_code_is_neither_left_out_nor_advised_to_be_deleted(machine):
+    error = (await machine.run("echo $TOKEN > main.sh", **SECRET)).storage_error
+    assert "main.sh cannot be" in error
+    assert "fill in a copy" in error
 
 
 @pytest.mark.parametrize(
