@@ -85,7 +85,7 @@ class Project:
     def repair(self, job, *options):
         """Repair a job, or run a `--date`, and return its latest run afterwards."""
         if "--date" in options:
-            self.ctl("job", "run", job, *options, "--wait", "2m")
+            self.ctl("job", "run", job, *options, "--wait", "6m")  # it may install packages
         else:
             assert "nothing" not in self.try_ctl("repair", job, *options, "--yes", "--wait").output
         return self.latest(job)
