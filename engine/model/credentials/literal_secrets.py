@@ -24,6 +24,7 @@ from engine.model.credentials.recognition import (
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
 from engine.model.credentials.references import REFERENCE, SECRETS
 from engine.model.expressions.expression import EXPRESSION, strings_in, variable_names
+from engine.model.jobs.hidden_commands import COMMAND_OPTIONS
 from engine.model.jobs.job import COMMAND_PROTOCOLS, Document, JobSpec, Target
 from engine.model.jobs.target_document import webhook_document
 from engine.model.runs.public_request import redacted_options
@@ -174,6 +175,8 @@ def secret_fields(spec: JobSpec) -> Iterator[str]:
     """
     if spec.target is not None:
         options = map_texts(credential_options(spec.target), _with_placeholders, "")
+        if spec.protocol in COMMAND_PROTOCOLS:  # `command_passwords` reads those, as for a job
+            options = {name: options[name] for name in options if name not in COMMAND_OPTIONS}
         redacted = redacted_options(options)
         yield from (name for name, value in options.items() if redacted[name] != value)
         return

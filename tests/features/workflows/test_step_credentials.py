@@ -93,3 +93,10 @@ def test_a_token_from_a_login_step_is_sent_and_redacted(tmp_path, target):
             recorded = str(request("GET", f"/api/v1/executions/{states[name]['execution_id']}"))
             assert "***" in recorded
             assert TOKEN not in recorded
+
+
+@pytest.mark.parametrize("line", ['PGPASSWORD="$DB_PASSWORD" psql', "echo $TOKEN > file; rows=1"])
+def test_a_command_that_a_job_may_have_is_a_valid_step(line):
+    steps = {"use": {"type": "script", "config": {"run": line}}}
+    spec, _ = parse_job(as_job({"name": "w", "nodes": steps}))
+    assert spec.steps["use"].target.options["run"] == line
