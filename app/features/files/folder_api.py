@@ -74,14 +74,16 @@ async def _entries(request: Request, job: Job, run: str, *, before: bool) -> Lay
 async def read_working_folder(
     request: Request, ref: str, run: FailedRun = "", before: Before = False
 ) -> Reply[WorkingFolder]:
-    """List the files that runs have created or changed in a job's working folder."""
-    entries = await _entries(request, _job(request, ref), run, before=before)
+    """List the files that runs have created, changed or deleted in a job's working folder."""
+    job = _job(request, ref)
+    entries = await _entries(request, job, run, before=before)
     files: list[FolderFile] = [
         {"name": name, "size_bytes": entry.size, "modified_at": rfc3339(entry.modified_ns // 1000)}
         for name, entry in sorted(entries.items())
         if entry.kind is Kind.FILE
     ]
-    return answer({"files": files})
+    deleted = await node_of(request).get(WorkingFolders).deleted_code(job, entries)
+    return answer({"files": files, "deleted": deleted})
 
 
 @router.get(

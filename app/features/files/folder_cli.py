@@ -26,7 +26,9 @@ def folder(
         Path | None, typer.Option(help="Save the file, or all files, in this folder.")
     ] = None,
     run: Annotated[str, typer.Option(help="Show the folder as this failed run left it.")] = "",
-    clear: Annotated[bool, typer.Option("--clear", help="Delete the file, or all files.")] = False,
+    clear: Annotated[
+        bool, typer.Option("--clear", help="Undo what runs did to the file, or to all files.")
+    ] = False,
     yes: Yes = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -40,7 +42,11 @@ def folder(
             return
         listed: types.WorkingFolder = client.request("GET", path, {"run": run})
         names = [name] if name else [file["name"] for file in listed["files"]]
-        if clear:
+        deleted = listed["deleted"]
+        if clear and name in deleted:
+            client.jobs.clear_working_folder(job_ref(ref), name=name)
+            print_notice(f"the next run of {ref} gets {name} from its code again")
+        elif clear:
             confirm(f"Delete {counted(len(names), 'file')} of {ref}?", yes=yes)
             client.jobs.clear_working_folder(job_ref(ref), name=name)
             print_notice(f"{counted(len(names), 'file')} deleted")
@@ -49,7 +55,7 @@ def folder(
                 chunks = client.download(f"{path}/download", {"name": each, "run": run})
                 save_download(chunks, to, each)
             print_notice(f"{counted(len(names), 'file')} saved in {to}")
-        elif names or output is not Output.TABLE:
+        elif names or deleted or output is not Output.TABLE:
             table = [
                 {
                     "name": file["name"],
@@ -58,6 +64,7 @@ def folder(
                 }
                 for file in listed["files"]
             ]
+            table += [{"name": each, "size": "deleted", "modified_at": None} for each in deleted]
             show(listed, output, rows(table, ("name", "size", "modified_at")))
         else:
             print_notice(f"no run of {ref} has left a file in its working folder")

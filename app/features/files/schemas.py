@@ -40,9 +40,10 @@ class FolderFile(ResponseModel):
 
 
 class WorkingFolder(ResponseModel):
-    """The files that a job's next run finds beside its code."""
+    """The files that a job's next run finds beside its code, and the code's deleted files."""
 
     files: list[FolderFile]
+    deleted: list[str]
 
 
 class ClearedFolder(ResponseModel):

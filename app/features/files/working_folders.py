@@ -20,6 +20,7 @@ from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import open_archive
 from engine.files.folder_layers import (
     PACK_BYTES,
+    Kind,
     Layer,
     Merged,
     Packer,
@@ -30,6 +31,7 @@ from engine.files.folder_layers import (
     read_state,
 )
 from engine.files.store import Area, ContentId
+from engine.model.jobs.job import Job
 from engine.model.runs.working_folder import Commits, MergedCommits
 
 log = structlog.get_logger(__name__)
@@ -103,6 +105,24 @@ class WorkingFolders:
         paths = {pack: await self.path(job_id, pack) for pack in packs}
         digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths, always_repacks)
         return MergedCommits(commits=commits, layer=digest)
+
+    async def deleted_code(self, job: Job, entries: Layer) -> list[str]:
+        """Return the files of a job's present code that a state of its folder has deleted."""
+        deletions = {
+            path: entry
+            for path, entry in entries.items()
+            if entry.kind is Kind.DELETED and entry.code_digest
+        }
+        if not (deletions and job.spec.code):
+            return []
+        code = ContentId(Area.CODE, job.namespace, job.spec.code.digest)
+        await self._copier.fetch(code)
+
+        def read() -> list[str]:
+            with open_archive(self._store.path(code)) as archive:
+                return FolderStart(archive, Merged(deletions, []), job.name).deleted
+
+        return await asyncio.to_thread(read)
 
     async def check_new_code(self, job_id: JobId, code: ContentId) -> None:
         """Raise `InvalidDocument` if stored code would replace data that the job has written."""

@@ -55,7 +55,8 @@ class LocalCommand:
         results: the folder that receives the files that it leaves.
         captures_output: whether its standard output is returned instead of shown.
         folder: the working folder that it continues, if its changes are passed on.
-        left_files: files of the cluster's working folder, by their path beside the code.
+        left_files: files of the cluster's working folder, by their path beside the code. None
+            deletes a file of the code.
     """
 
     namespace: str
@@ -69,7 +70,7 @@ class LocalCommand:
     results: Path
     captures_output: bool = False
     folder: LocalFolder | None = None
-    left_files: Mapping[str, Path] = field(default_factory=dict)
+    left_files: Mapping[str, Path | None] = field(default_factory=dict)
 
 
 class LocalResult(NamedTuple):
@@ -130,11 +131,7 @@ class _Attempt:
         workspace = Workspaces(WorkArea(area), self, SDK_FOLDER).create(order, own_account())
         try:
             command = await _prepared(workspace, order, area)
-            for name, source in self._local.left_files.items():
-                (target := Path(command.env[CODE_VARIABLE], name)).parent.mkdir(
-                    parents=True, exist_ok=True
-                )
-                shutil.copyfile(source, target)
+            _put_left_files(self._local.left_files, Path(command.env[CODE_VARIABLE]))
             (values := self._scratch / "output").touch()
             status, output = _run_process(order, command, values)
             report = NO_REPORT.with_output_file(values.read_text("utf-8", "replace"))
@@ -178,6 +175,15 @@ def _order_of(local: LocalCommand) -> Order:
         upstream=tuple(upstream),
         folder=(local.folder.layers,) if local.folder else None,
     )
+
+
+def _put_left_files(files: Mapping[str, Path | None], folder: Path) -> None:
+    for name, source in files.items():
+        if source is None:
+            (folder / name).unlink(missing_ok=True)
+        else:
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(source, folder / name)
 
 
 async def _prepared(workspace: Workspace, order: Order, area: Path) -> Command:

@@ -99,8 +99,11 @@ class PastRun:
             files[file["path"]] = _save(chunks, folder / file["path"])
         return files
 
-    def fetch_working_folder(self, folder: Path) -> dict[str, Path]:
-        """Download the files that the run found beside its code, or else the job's present ones."""
+    def fetch_working_folder(self, folder: Path) -> dict[str, Path | None]:
+        """Download the files that the run found beside its code, or else the job's present ones.
+
+        None stands for a file of the code that earlier work had deleted.
+        """
         if not self._config.get("code") or self._config.get("fresh"):
             return {}
         step_of, path = self.run.get("step_of"), f"/api/v1/jobs/{self._job_id}/folder"
@@ -109,10 +112,11 @@ class PastRun:
             listed: types.WorkingFolder = self._client.request("GET", path, query)
         except NotFound:  # the run has changed nothing, or is an old one
             query, listed = {}, self._client.request("GET", path)
-        files = {}
-        for name in (file["name"] for file in listed["files"]):
-            if problem := name_problem(name):
-                refuse(f"a file of the working folder cannot be fetched, because {problem}")
+        names = [file["name"] for file in listed["files"]]
+        for problem in filter(None, map(name_problem, (*names, *listed["deleted"]))):
+            refuse(f"a file of the working folder cannot be fetched, because {problem}")
+        files: dict[str, Path | None] = dict.fromkeys(listed["deleted"])
+        for name in names:
             chunks = self._client.download(f"{path}/download", query | {"name": name})
             files[name] = _save(chunks, folder / name)
         return files

@@ -2518,7 +2518,7 @@ class AsyncJobs(AsyncAsking):
     async def read_working_folder(
         self, ref: str, *, run: str | None = None, before: bool | None = None
     ) -> types.WorkingFolder:
-        """List the files that runs have created or changed in a job's working folder.
+        """List the files that runs have created, changed or deleted in a job's working folder.
 
         Args:
             run: One of the job's latest failed runs, instead of its latest success.

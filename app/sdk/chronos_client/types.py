@@ -13688,9 +13688,10 @@ class WorkingConnection(TypedDict):
 
 
 class WorkingFolder(TypedDict):
-    """The files that a job's next run finds beside its code."""
+    """The files that a job's next run finds beside its code, and the code's deleted files."""
 
     files: list[FolderFile]
+    deleted: list[str]
 
 
 class WrittenReports(TypedDict):

@@ -27,6 +27,7 @@ class FolderStart:
     Attributes:
         entries: the merged layers, including the entries that are not applied.
         code: the files that come from the code.
+        deleted: the files of the code that runs have deleted.
         stored: the files, links and empty folders that come from the layers.
 
     Raises:
@@ -53,6 +54,9 @@ class FolderStart:
             for path, entry in self.entries.items()
             if path in applied and entry.kind is not Kind.DELETED
         }
+        self.deleted = sorted(
+            path for path in applied & archive.members.keys() if path not in self.stored
+        )
         self._check()
 
     def _is_superseded(self, path: str, entry: Entry, code_folders: set[str]) -> bool:
@@ -110,6 +114,9 @@ class FolderStart:
         """Yield the lines for the attempt's log."""
         if names := abridged_list(self._superseded, NAMES_SHOWN):
             yield f"[the job's code replaces what earlier runs have left: {names}]"
+        if names := abridged_list(self.deleted, NAMES_SHOWN):
+            restore = f"chronosctl job folder {shlex.quote(self._job)} FILE --clear"
+            yield f"[earlier work has deleted {names} from the code; {restore} brings one back]"
         lenders = {entry.upstream for entry in self.stored.values() if entry.upstream}
         if names := abridged_list(sorted(lenders), NAMES_SHOWN):
             yield f"[the working folder also has the files of {names}]"

@@ -430,3 +430,19 @@ def test_a_secret_s_file_is_left_out_only_if_no_other_work_would_miss_it(project
     assert ".env" in project.succeed("alone")["warnings"][0]
     for name in ("lender", "steps"):
         assert ".env cannot be" in project.run(name)["error"]
+
+
+def test_a_deleted_file_of_the_code_is_listed_and_can_be_brought_back(project):
+    project.write({"seed.csv": "1"})
+    project.apply(job("consumer", "cat seed.csv && rm seed.csv", code="."))
+    project.succeed("consumer")
+    assert "seed.csv  deleted" in project.ctl("job", "folder", "consumer").stdout
+    failed = project.run("consumer")
+    log = project.ctl("run", "logs", failed["id"]).stdout
+    assert "earlier work has deleted seed.csv from the code" in log
+    assert "exit status 1" in project.try_ctl("run", "debug", failed["id"]).output
+    project.ctl("job", "folder", "consumer", "seed.csv", "--clear")
+    assert project.succeed("consumer")["response"] == "1"
+    project.write({"seed.csv": "2"})
+    project.apply()
+    assert "deleted" not in project.ctl("job", "folder", "consumer").stdout
