@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from typing import Final
 
 import msgspec
@@ -10,17 +11,19 @@ from msgspec import UNSET, structs
 
 from engine.core.memory_budget import BUDGET, LARGE_BYTES
 from engine.dispatch.dispatcher import Request
+from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.success_condition import FALSE_CONDITION
 from engine.model.runs.attempt_trace import with_replaced_error
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
+from engine.model.runs.redaction_marks import marked
 from engine.model.runs.report import NO_REPORT
 from engine.model.runs.sealed import Masked
 from engine.model.workflows.step_output import (
@@ -29,7 +32,7 @@ from engine.model.workflows.step_output import (
     typed_output,
     unavailable,
 )
-from engine.model.workflows.workflow import graph_of
+from engine.model.workflows.workflow import graph_of, is_step
 from engine.scheduler.named_outputs import bundled, masked_outputs
 from engine.state.view import View
 
@@ -53,10 +56,31 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
     return Request(
         execution=run,
         job=job,
+        neighbor_secrets=None if job.spec.labels else neighbor_secrets(view, run, job),
         sensitive=sensitive,
         gates_others=job.spec.as_cron and _gates_others(view, run, job),
         lends_folder=job.spec.keeps_folder and bool(view.waited_for_by(job.id)),
     )
+
+
+def neighbor_secrets(
+    view: View, run: Execution, step: Job, may_run_here: Callable[[JobSpec], bool] = lambda _: True
+) -> set[str] | None:
+    """Return the secrets that the other commands of a workflow may leave for a step to find.
+
+    A node considers all commands. A worker is told only the secrets that it can get anyway.
+    """
+    if run.part is None or not (step.spec.protocol in LOG_PROTOCOLS and is_step(step.id)):
+        return None
+    workflow_run = view.execution(run.part.run)
+    workflow = view.sent_by(workflow_run) if workflow_run else None
+    if workflow is None or not workflow.spec.secrets:
+        return None
+    names = set[str]()
+    for other in workflow.spec.steps.values():
+        if other.secrets and other.protocol in LOG_PROTOCOLS and may_run_here(other):
+            names.update(other.secrets)
+    return names.difference(step.spec.secrets)
 
 
 def _gates_others(view: View, run: Execution, job: Job) -> bool:
@@ -129,10 +153,14 @@ def _within_memory_budget(view: View, run: Execution, result: AttemptResult) -> 
 
 def _named_outputs(result: AttemptResult, sent: tuple[str, ...]) -> dict[str, Masked]:
     """Return an attempt's named outputs, given the sensitive texts of its request."""
-    values = {}
-    for name, text in (result.report or NO_REPORT).outputs.items():
-        value = typed_output(text)
-        values[name] = Masked(value, aligned(value, typed_output(redact_data(text, sent))))
+    values, report = {}, result.report or NO_REPORT
+    for name, text in report.outputs.items():
+        if name in report.redacted_outputs:
+            part = marked(redact_data(text, sent))
+            values[name] = Masked(part, part)
+        else:
+            value = typed_output(text)
+            values[name] = Masked(value, aligned(value, typed_output(redact_data(text, sent))))
     return values
 
 

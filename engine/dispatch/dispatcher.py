@@ -49,6 +49,8 @@ class Request(Record, frozen=True, kw_only=True):
         lines: extra headers for this attempt only, each preceded by CRLF.
         own: option values that are overridden for this attempt only.
         secrets: the values of all secrets that the job refers to, by `namespace/name`.
+        neighbor_secrets: the names of the secrets that a workflow's other commands may have left on
+            this step's machine. They are added to `secrets` only to be redacted.
         sensitive: the run's own sensitive values. Unlike secrets, they stay in a step's output.
         is_sampled: whether the trace is sampled, which is passed on to the target.
         checks_response: whether a success condition or a plugin needs the whole response.
@@ -66,6 +68,7 @@ class Request(Record, frozen=True, kw_only=True):
     lines: str = ""
     own: Mapping[str, Any] = MappingProxyType({})
     secrets: Mapping[str, str] = MappingProxyType({})
+    neighbor_secrets: set[str] | None = None
     sensitive: tuple[str, ...] = ()
     is_sampled: bool = True
     checks_response: bool = False

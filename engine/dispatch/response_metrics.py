@@ -13,6 +13,7 @@ from msgspec import UNSET, structs
 from engine.core.numbers import plain_number
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.logs.store import LogId, LogStore
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.job import JobSpec
 from engine.model.jobs.success_condition import response_value
@@ -36,7 +37,11 @@ def with_job_metrics(
     for text in _searched_texts(spec, result, whole, logs) if patterns else ():
         for name, pattern in patterns.items():
             try:
-                if (group := last_match(pattern, text)) is not None:
+                group = last_match(pattern, text)
+                if group and spec.secrets and _touches_redaction(group, text):
+                    found.pop(name, None)
+                    problems[name] = "its digits contain a secret, and were redacted"
+                elif group is not None:
                     # Programs that group the digits in their messages write a decimal point.
                     found[name] = plain_number(group.strip(), ".") or group.strip()
             except ValueError as error:  # RE2 rejects a few patterns that pass validation
@@ -54,6 +59,11 @@ def with_job_metrics(
     if result.outcome is not AttemptOutcome.SUCCESS:
         report = structs.replace(report, warnings=before.warnings)
     return structs.replace(result, report=UNSET if report == NO_REPORT else report)
+
+
+def _touches_redaction(number: str, text: str) -> bool:
+    """Return whether a number may be the rest of a longer one, as 2 is of `2***9`."""
+    return f"{number}{HIDDEN}" in text or f"{HIDDEN}{number}" in text
 
 
 def _searched_texts(

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Final
 
 import structlog
@@ -23,7 +24,7 @@ from app.features.workers.exchange import (
 )
 from app.features.workers.writes import refuse_outdated
 from app.node.event_stream import Follower
-from app.node.sensitive_requests import reported_result, request_to_send
+from app.node.sensitive_requests import neighbor_secrets, reported_result, request_to_send
 from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused
@@ -43,9 +44,9 @@ from engine.dispatch.secrets.substitution import (
     with_server,
 )
 from engine.guard.caller import access_of
-from engine.guard.need import job_of_run, target_needs
+from engine.guard.need import Need, job_of_run, target_needs
 from engine.logs.store import LogStore
-from engine.model.jobs.job import Guarantee
+from engine.model.jobs.job import Guarantee, JobSpec
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.state.allowed_workers import worker_refusal
 from engine.state.messages import Committed
@@ -259,21 +260,23 @@ class WorkerService:
             raise ChronosError("the job was deleted")
         if execution.stop_reason:
             raise ChronosError("the run was cancelled")
-        access = access_of(actor)
-        for need in target_needs(job.spec):
-            if need.permission == USE_SECRET_PERMISSION and not access.permits(need):
-                scope = f"in the namespace {need.namespace}" if need.namespace else "everywhere"
-                reason = (
-                    "its worker is not allowed to use secrets: "
-                    f"the worker's key needs {USE_SECRET_PERMISSION} {scope}"
-                )
-                raise Unsendable(reason, is_final=True)
+        if need := _missing_secret_permission(job.spec, actor):
+            scope = f"in the namespace {need.namespace}" if need.namespace else "everywhere"
+            reason = (
+                "its worker is not allowed to use secrets: "
+                f"the worker's key needs {USE_SECRET_PERMISSION} {scope}"
+            )
+            raise Unsendable(reason, is_final=True)
         request = with_capture(request_to_send(self._view, execution, job))
         worker = self._view.worker(name)
         if worker is None:
             raise ChronosError(f"the worker {name} has left the cluster")
         if reason := worker_refusal(request.job.spec, worker, self._view.resource):
             raise Unsendable(reason, is_final=True)
+        neighbors = neighbor_secrets(
+            self._view, execution, job, partial(self._may_run, worker, actor)
+        )
+        request = structs.replace(request, neighbor_secrets=neighbors)
         order = await await_secrets(
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
         )
@@ -286,6 +289,12 @@ class WorkerService:
             is_first_attempt = execution.attempt == 1  # cron does not retry what Chronos began
             order = structs.replace(order, cron_root=adoption.root if is_first_attempt else "")
         return order
+
+    def _may_run(self, worker: Worker, actor: str, spec: JobSpec) -> bool:
+        """Return whether a worker could be sent a command with its secrets."""
+        if not worker.serves(spec) or worker_refusal(spec, worker, self._view.resource):
+            return False
+        return _missing_secret_permission(spec, actor) is None
 
     def _unsendable(self, execution: Execution, error: ChronosError) -> AttemptResult:
         is_final = isinstance(error, Unsendable) and error.is_final
@@ -483,6 +492,15 @@ class WorkerService:
             yield follower
         finally:
             self._followers.discard(follower)
+
+
+def _missing_secret_permission(spec: JobSpec, actor: str) -> Need | None:
+    """Return the permission for one of a command's secrets that a worker's key lacks, if any."""
+    access = access_of(actor)
+    for need in target_needs(spec):
+        if need.permission == USE_SECRET_PERMISSION and not access.permits(need):
+            return need
+    return None
 
 
 def _is_leased_to(execution: Execution, name: str) -> bool:

@@ -100,6 +100,8 @@ def with_output_file(report: AttemptReport, data: bytes, secrets: tuple[str, ...
         return report
     is_utf_16 = data.startswith((b"\xff\xfe", b"\xfe\xff"))
     text = data.decode("utf-16" if is_utf_16 else "utf-8", errors="replace")
-    report = report.with_output_file(redact_data(text, secrets))
+    report, original = report.with_output_file(redact_data(text, secrets)), report
+    if secrets:
+        report = report.as_redaction_of(original.with_output_file(text))
     warnings = tuple(redact(warning, secrets) for warning in report.warnings)
     return structs.replace(report, warnings=warnings)

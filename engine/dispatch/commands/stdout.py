@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core import limits
-from engine.dispatch.secrets.redactor import redact_data
+from engine.dispatch.secrets.redactor import redact_output
 from engine.model.workflows.step_output import TOO_LARGE, text_output
 
 
@@ -36,4 +36,4 @@ class StdoutBuffer:
         if self.is_overflowing:
             return TOO_LARGE
         text = self._data.decode(errors="replace").replace("\x00", "\ufffd")
-        return text_output(redact_data(text, self._secrets).strip())
+        return redact_output(text_output(text.strip()), self._secrets)

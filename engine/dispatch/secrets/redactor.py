@@ -18,8 +18,10 @@ from msgspec import structs
 
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.execution import AttemptResult, WholeResponse
+from engine.model.runs.redaction_marks import with_marks
 from engine.model.runs.report import AttemptReport
 from engine.model.validation.texts import convert_texts
+from engine.model.workflows.step_output import NestedTooDeeply, parse_output, value_output
 
 if TYPE_CHECKING:
     from engine.dispatch.dispatcher import Request
@@ -55,6 +57,17 @@ def redact_data(text: str, secrets: tuple[str, ...]) -> str:
     return _masked(text, _matcher(secrets).find_complete(text)) if secrets else text
 
 
+def redact_output(output: str, secrets: tuple[str, ...]) -> str:
+    """Redact a step's encoded output, and mark the changed parts, which no step may read."""
+    redacted = redact_data(output, secrets)
+    if redacted == output:
+        return output
+    try:
+        return value_output(with_marks(parse_output(output), parse_output(redacted)))
+    except NestedTooDeeply:  # no step can read it
+        return redacted
+
+
 def log_exception(event: str, error: Exception, secrets: Iterable[str], **fields: str) -> None:
     """Log an unexpected error with its traceback, whose messages may quote a secret."""
     exception = "".join(traceback.format_exception(error)).rstrip()
@@ -81,7 +94,7 @@ def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptRes
         error=redact(result.error, secrets),
         response=redact(result.response, secrets),
         trace=trace,
-        output=result.output and redact_data(result.output, secrets),
+        output=result.output and redact_output(result.output, secrets),
         whole=result.whole and _redact_whole(result.whole, secrets),
         report=result.report and _redact_report(result.report, secrets),
     )
@@ -99,14 +112,14 @@ def _redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptRe
         metrics={name: value for name, value in report.metrics.items() if name in unchanged},
         warnings=tuple(redact(text, secrets) for text in report.warnings),
         cause_line=redact(report.cause_line, secrets),
-    )
+    ).as_redaction_of(report)
 
 
 def _redact_whole(whole: WholeResponse, secrets: tuple[str, ...]) -> WholeResponse:
     return WholeResponse(
         headers={name: redact_data(value, secrets) for name, value in whole.headers.items()},
         body=redact_data(whole.body, secrets),
-        output=redact_data(whole.output, secrets),
+        output=redact_output(whole.output, secrets),
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
@@ -29,6 +29,7 @@ from engine.model.credentials.references import (
     secrets_in_options,
 )
 from engine.model.egress import EgressPolicy
+from engine.model.jobs.hidden_commands import may_be_ordinary_data
 from engine.model.jobs.job import JobSpec
 from engine.model.targets import options_of
 from engine.model.targets.server import Message, Server, hosts_of
@@ -191,6 +192,8 @@ def with_server(
         values = {name: secret.value for name, secret in secrets.items()}
         if isinstance(options, Server) and _needs_filling(options, request):
             options = options.filled(spec.namespace, values)
+    if request.neighbor_secrets:
+        values = values | _values_to_redact(request.neighbor_secrets, spec.namespace, open_secret)
     if not isinstance(options, Server) or not options.has_server:
         for name, secret in secrets.items():
             if secret.hosts:
@@ -215,6 +218,37 @@ def with_server(
         _check_hosts(server, secrets, request.reach)
     request = structs.replace(request, options=options, secrets=values, server=server)
     return request, (*values.values(), *credentials_of(server))
+
+
+def _values_to_redact(names: set[str], namespace: str, open_secret: OpenSecret) -> dict[str, str]:
+    """Return the values of other steps' secrets. One that is unavailable does not stop this step.
+
+    Raises:
+        SecretPending: one is being fetched. If that fails, it is removed from `names`.
+    """
+    values = {}
+    for name in sorted(names):
+        try:
+            secret = open_secret(name)
+        except SecretPending as pending:
+            raise SecretPending(name, partial(_after_fetch, pending, name, names)) from None
+        except ChronosError:
+            continue
+        is_for_commands = not secret.hosts and namespace in (secret.namespaces or (namespace,))
+        if is_for_commands and not may_be_ordinary_data(secret.value):
+            values[name] = secret.value
+    return values
+
+
+def _after_fetch(
+    pending: SecretPending, name: str, names: set[str], resume: Callable[[str], None]
+) -> None:
+    def fetched(failure: str) -> None:
+        if failure:
+            names.discard(name)
+        resume("")
+
+    pending.then(fetched)
 
 
 def _check_hosts(

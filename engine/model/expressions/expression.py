@@ -24,6 +24,7 @@ import msgspec
 from engine.core import limits
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError, MissingValue, OverBudget
+from engine.model.runs.redaction_marks import REDACTED, is_marked
 
 if TYPE_CHECKING:
     from engine.model.expressions.value_selection import Key
@@ -41,6 +42,11 @@ _REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
 _VARIABLE: Final = re.compile(r"""'[^']*'|"[^"]*"|(?<![\w.])(?P<name>[A-Za-z_]\w*+)(?!\s*\()""")
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _encode: Final = msgspec.json.Encoder(enc_hook=dict).encode  # the hook is for lazy mappings
+_REDACTED_KEY: Final = f'"{REDACTED}":'.encode()
+_HAS_SECRET: Final = (
+    "this value had a secret, which is not passed from step to step; build it from the secret in "
+    "the step that needs it, or use a plain variable if it is not confidential"
+)
 
 current_work: Final[ContextVar[Work | None]] = ContextVar("expression_work", default=None)
 _evaluator = "engine.model.expressions.runtime"
@@ -105,12 +111,22 @@ def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES
         value = _look_up(path, known) if path else _compute(text, names, known, select)
     except MissingValue as error:
         raise MissingValue(f"{error}{_output_hint(text, known)}") from None
+    if not isinstance(value, str | list | dict):
+        return value
+    size = len(value if isinstance(value, str) else _encode_usable(text, value))
     # Even a path can fill the memory, if it is repeated often enough.
-    if isinstance(value, str | list | dict) and (work := current_work.get()):
-        work.size += len(value if isinstance(value, str) else _encode(value))
+    if work := current_work.get():
+        work.size += size
         if work.size > limits.EXPRESSION_RESULTS.maximum:
             raise _quoting(text, OverBudget.of(limits.EXPRESSION_RESULTS))
     return value
+
+
+def _encode_usable(text: str, value: Any) -> bytes:
+    """Encode what an expression reads or returns, unless a secret was redacted in it."""
+    if _REDACTED_KEY in (encoded := _encode(value)):
+        raise _quoting(text, ExpressionError(_HAS_SECRET))
+    return encoded
 
 
 def _output_hint(text: str, known: Mapping[str, Any]) -> str:
@@ -142,7 +158,7 @@ def _compute(text: str, names: tuple[str, ...], known: Mapping[str, Any], select
             if numeric != text:
                 check(numeric, names)
                 source = numeric
-    variables = _encode(select(known))
+    variables = _encode_usable(text, select(known))
     try:
         return import_module(_evaluator).run(source, names, variables)
     except ExpressionError as error:
@@ -346,6 +362,8 @@ def _look_up(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
         raise ExpressionError(f"there is no {name} here")
     value = variables[name]
     for part in _PARTS.findall(path[2]):
+        if is_marked(value):  # which the caller refuses
+            return value
         key = part[1:] if part[0] == "." else part[1:-1].strip("\"'")
         is_index = part[0] == "[" and part[1].isdigit()
         try:

@@ -10,6 +10,8 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from engine.model.runs.redaction_marks import is_marked
+
 LOOP: Final = re.compile(r"\b(?:all|exists|exists_one|existsOne|map|filter|sortBy)(?=\s*(?:\(|//))")
 
 
@@ -44,7 +46,7 @@ def selected(value: Any, selection: Selection, variables: Mapping[str, Any]) -> 
     >>> selected({"a": [1, 2, 3], "b": 4}, {"a": {Variable("i"): None}, "c": None}, {"i": 1})
     {'a': [None, 2]}
     """
-    if selection is None:
+    if selection is None or is_marked(value):
         return value
     children: dict[Any, Selection] = {}
     for written, child in selection.items():

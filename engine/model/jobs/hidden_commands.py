@@ -20,7 +20,6 @@ from engine.model.jobs.job import COMMAND_PROTOCOLS, WORKFLOW, Document, JobSpec
 
 COMMAND_OPTIONS: Final = ("run", "command", "entrypoint", "args")
 _ORDINARY: Final = re.compile(r".{1,5}|[A-Za-z_-]{1,15}|\d{1,15}", re.DOTALL)
-"""Matches the passwords that can also be a name or a number in a job's data."""
 _LEAD_IN: Final = re.compile(r"\S{0,6}.$")
 """Matches the end of what introduces a password, such as `-p` or `SSWORD=`."""
 _SCRIPT_STEP: Final = "script"
@@ -68,6 +67,11 @@ def command_passwords(spec: JobSpec) -> list[tuple[str, Password]]:
     ]
 
 
+def may_be_ordinary_data(password: str) -> bool:
+    """Return whether a password can also be a name or a number in a job's data."""
+    return _ORDINARY.fullmatch(password) is not None
+
+
 def sensitive_texts(commands: Collection[str]) -> list[str]:
     """Return the texts that a job's output and files must not show, given its commands.
 
@@ -83,7 +87,7 @@ def sensitive_texts(commands: Collection[str]) -> list[str]:
             if password.value == HIDDEN:
                 continue
             is_also_a_name = password.value in re.findall(r"[\w-]+", hide_passwords(command))
-            if not (is_also_a_name or _ORDINARY.fullmatch(password.value)):
+            if not (is_also_a_name or may_be_ordinary_data(password.value)):
                 texts.append(password.value)
                 continue
             texts.append(f":{password.value}@")

@@ -61,6 +61,7 @@ class AttemptReport(Value, frozen=True, kw_only=True):
 
     Attributes:
         outputs: the reported values as they were written, by name.
+        redacted_outputs: the names of those that had a secret, which no step can read.
         metrics: the outputs that are numbers.
         cause_line: the block of the log that explains a failure, joined into one line.
         cause_line_number: the position of its main line in the log, from 1.
@@ -75,6 +76,15 @@ class AttemptReport(Value, frozen=True, kw_only=True):
     cause_line: str = ""
     cause_line_number: int = 0
     files: tuple[StoredFile, ...] = ()
+    redacted_outputs: tuple[str, ...] = ()
+
+    def as_redaction_of(self, original: AttemptReport) -> AttemptReport:
+        """Return a copy that notes which of its outputs differ from those before a redaction."""
+        changed = (
+            name for name, text in self.outputs.items() if original.outputs.get(name) != text
+        )
+        names = sorted({*original.redacted_outputs, *changed})
+        return structs.replace(self, redacted_outputs=tuple(names))
 
     def with_files(self, files: Iterable[StoredFile]) -> AttemptReport:
         return structs.replace(self, files=tuple(files))

@@ -17,6 +17,7 @@ from typing import Any, Final
 import msgspec
 
 from engine.core import limits
+from engine.model.runs.redaction_marks import REDACTED, without_marks
 from engine.model.runs.sealed import SEALED, shown_inputs, shown_value
 
 _MARKER: Final = "$chronos.unavailable"
@@ -78,6 +79,8 @@ def output_text(output: str) -> tuple[str, str]:
     """
     if output.startswith(f'{{"{_MARKER}"'):
         return "", unavailable_reason(parse_output(output)).partition(" and would be")[0]
+    if REDACTED in output:
+        return shown_output(output), ""
     if output.startswith('"') and text_output(output[1:-1]) == output:
         return output[1:-1], ""
     return ("" if output == "null" else output), ""
@@ -149,10 +152,10 @@ def read_sealed(output: Any, read: Callable[[Any], Any]) -> Any:
 
 def shown_output(output: str) -> str:
     """Return a stored output as users see it. A step that has only named outputs shows those."""
-    if SEALED not in output and _NAMED not in output:
+    if not (SEALED in output or _NAMED in output or REDACTED in output):
         return output
     try:
-        shown = read_sealed(parse_output(output), _shown_entry)
+        shown = without_marks(read_sealed(parse_output(output), _shown_entry))
     except NestedTooDeeply:
         return output
     return shown if isinstance(shown, str) else msgspec.json.encode(shown).decode()

@@ -89,7 +89,7 @@ def test_every_encoding_is_masked_in_every_field(encoding):
     for secret in SECRETS.values():
         text = f"<{ENCODINGS[encoding](secret)}>"
         result = redact_result(structs.replace(report(text), output=text), (secret,))
-        assert result == structs.replace(report("<***>"), output="<***>")
+        assert result == structs.replace(report("<***>"), output='{"$chronos.redacted":"<***>"}')
 
 
 def test_nested_encodings_are_masked_and_their_surroundings_are_kept():

@@ -59,6 +59,13 @@ def test_a_metric_is_a_number_or_a_warning(metrics, body, expected):
         assert (result.report.metrics, result.report.warnings) == ({"n": expected}, ())
 
 
+def test_the_rest_of_a_redacted_number_is_no_metric():
+    command = {"type": "command", "command": {"run": "true", "env": {"PORT": "${secret:port}"}}}
+    report = checked("files: 2***9", metrics={"n": {"pattern": r"(\d+)"}}, dispatch=command).report
+    assert not report.metrics
+    assert "contain a secret" in report.warnings[0]
+
+
 def test_a_failure_gets_no_warning_about_its_metrics():
     assert not checked("", outcome="failed", metrics=FILES).report
 
