@@ -32,7 +32,7 @@ from engine.model.workflows.step_output import (
     typed_output,
     unavailable,
 )
-from engine.model.workflows.workflow import graph_of, is_step
+from engine.model.workflows.workflow import graph_of
 from engine.scheduler.named_outputs import bundled, masked_outputs
 from engine.state.view import View
 
@@ -70,16 +70,13 @@ def neighbor_secrets(
 
     A node considers all commands. A worker is told only the secrets that it can get anyway.
     """
-    if run.part is None or not (step.spec.protocol in LOG_PROTOCOLS and is_step(step.id)):
-        return None
-    workflow_run = view.execution(run.part.run)
-    workflow = view.sent_by(workflow_run) if workflow_run else None
-    if workflow is None or not workflow.spec.secrets:
+    if run.part is None or step.spec.protocol not in LOG_PROTOCOLS:
         return None
     names = set[str]()
-    for other in workflow.spec.steps.values():
-        if other.secrets and other.protocol in LOG_PROTOCOLS and may_run_here(other):
-            names.update(other.secrets)
+    for _, workflow in view.enclosing_runs(run):
+        for other in workflow.spec.steps.values() if workflow.spec.secrets else ():
+            if other.secrets and other.protocol in LOG_PROTOCOLS and may_run_here(other):
+                names.update(other.secrets)
     return names.difference(step.spec.secrets)
 
 

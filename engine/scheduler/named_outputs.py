@@ -9,10 +9,11 @@ import msgspec
 from engine.core.errors import InvalidDocument
 from engine.core.numbers import near_number_problem
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.errors import ExpressionError, RedactedValue
 from engine.model.expressions.expression import Work, as_text
 from engine.model.jobs.job import Job
 from engine.model.runs.masking import Path, is_credential_name, paths_below
+from engine.model.runs.redaction_marks import marked, without_marks
 from engine.model.runs.report import NO_REPORT, TEXT_MARK
 from engine.model.runs.sealed import Masked, Sealer
 from engine.model.workflows.step_output import Bundle
@@ -51,6 +52,9 @@ def run_outputs(view: View, progress: Progress) -> RunOutputs:
         try:
             with Work(progress.workflow.namespace):
                 value = workflow_variables(view, progress).resolve(written)
+        except RedactedValue as error:  # a parent that tests for it must not take it for absent
+            warnings.append(f"the output {name!r} cannot be read: {error}")
+            value = Masked(marked(HIDDEN), marked(HIDDEN))
         except (ExpressionError, InvalidDocument) as error:
             warnings.append(f"the output {name!r} is missing: {error}")
             continue
@@ -62,7 +66,7 @@ def run_outputs(view: View, progress: Progress) -> RunOutputs:
         paths = paths_below(paths, part.item) if part.item >= 0 else paths
         values = masked_outputs(view, workflow, part.node, _masked(values, paths))
         sealer = view.sealer(workflow.id)
-    texts = {name: as_text(value.shown) for name, value in values.items()}
+    texts = {name: as_text(without_marks(value.shown)) for name, value in values.items()}
     # A text that only resembles a number has had its warning at the step that reported it.
     report = NO_REPORT.with_warnings(*warnings).with_values(
         (name + TEXT_MARK * bool(near_number_problem(text)), text, f"the output {name!r}")

@@ -37,9 +37,10 @@ class Variables(NamedTuple):
             shown[name] = masked.shown
         return Variables(self.values | {name: masked.value}, shown)
 
-    def evaluate(self, expression: str) -> Masked:
+    def evaluate(self, expression: str, *, for_each: bool = False) -> Masked:
         """Return the result of an expression."""
-        return self.compute(partial(evaluate, expression), repr(expression.strip()[:60]))
+        function = partial(evaluate, expression, for_each=for_each)
+        return self.compute(function, repr(expression.strip()[:60]))
 
     def resolve(self, written: Any) -> Masked:
         """Return a nested value with its expressions evaluated."""

@@ -219,7 +219,7 @@ class _RunPlan:
     def _plan_step(self, name: str, node: Node, capacity: int) -> None:
         items = self._progress.items.get(name)
         if node.each and items is None:
-            self._fan_out(name, *self._variables.evaluate(node.each))
+            self._fan_out(name, *self._variables.evaluate(node.each, for_each=True))
         elif node.every_worker and items is None:
             workers = self._workers_for(self._job_of(name, node))
             self._fan_out(name, workers, workers)

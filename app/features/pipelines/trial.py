@@ -18,11 +18,12 @@ from app.features.pipelines.results_folder import emptied, files_below, run_and_
 from app.features.pipelines.trial_jobs import TrialJob
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
+from engine.dispatch.secrets.redactor import redact_output
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import evaluate
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.inputs import resolve_expressions
-from engine.model.workflows.step_output import parse_output, text_output, typed_output
+from engine.model.workflows.step_output import parse_output, text_output
 from engine.model.workflows.workflow import Graph
 from engine.timing.parse import schedule_of
 
@@ -118,13 +119,15 @@ class JobTrial:
         """Run a step, and return the values that later steps can read."""
         if (spec := self._job.spec.steps.get(name)) is None:  # it only connects edges
             return {"output": None}
+        secrets = tuple(self._secrets[secret] for secret in spec.secrets)
         if not (each := graph.nodes[name].each):
-            return _step_values(self._run(spec, name, upstream, {}))
-        if not isinstance(items := evaluate(each, self._variables), list):
+            return _step_values(self._run(spec, name, upstream, {}), secrets)
+        if not isinstance(items := evaluate(each, self._variables, for_each=True), list):
             raise InvalidDocument([Problem(f"nodes.{name}.each", "does not give a list")])
         entries = [
             _step_values(
-                self._run(spec, f"{name}/{index}", upstream, {"item": item, "index": index})
+                self._run(spec, f"{name}/{index}", upstream, {"item": item, "index": index}),
+                secrets,
             )
             for index, item in enumerate(items)
         ]
@@ -162,9 +165,14 @@ class JobTrial:
         return LocalFolder(self._store, tuple(layers))
 
 
-def _step_values(result: LocalResult) -> dict[str, Any]:
-    outputs = {name: typed_output(text) for name, text in result.report.outputs.items()}
-    return {"output": parse_output(text_output(result.output.strip())), "outputs": outputs}
+def _step_values(result: LocalResult, secrets: tuple[str, ...]) -> dict[str, Any]:
+    """Return what later steps can read. As on the cluster, that excludes the step's secrets."""
+
+    def value_of(text: str) -> Any:
+        return parse_output(redact_output(text_output(text), secrets))
+
+    outputs = {name: value_of(text) for name, text in result.report.outputs.items()}
+    return {"output": value_of(result.output.strip()), "outputs": outputs}
 
 
 def _fire_time(job: TrialJob, day: date) -> Instant:

@@ -67,7 +67,7 @@ class ResumeValues:
         if not graph.nodes[node].each:
             return {NO_ENTRY: values}
         with Work(self._job.namespace), suppress(ExpressionError):
-            if isinstance(items := evaluate(graph.nodes[node].each, values), list):
+            if isinstance(items := evaluate(graph.nodes[node].each, values, for_each=True), list):
                 keys = enumerate(entry_keys(items))
                 return {key: values | {"item": items[i], "index": i} for i, key in keys}
         return {}

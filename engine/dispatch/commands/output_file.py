@@ -7,11 +7,9 @@ import os
 from contextlib import suppress
 from typing import Final
 
-from msgspec import structs
-
 from engine.core import limits
 from engine.dispatch.commands.launch import Account, temporary_folder
-from engine.dispatch.secrets.redactor import redact, redact_data
+from engine.dispatch.secrets.redactor import distinctive, redact_data, redact_report
 from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE, AttemptReport
 
 READ_BYTES: Final = 2 * limits.OUTPUT_FILE.maximum
@@ -100,8 +98,9 @@ def with_output_file(report: AttemptReport, data: bytes, secrets: tuple[str, ...
         return report
     is_utf_16 = data.startswith((b"\xff\xfe", b"\xfe\xff"))
     text = data.decode("utf-16" if is_utf_16 else "utf-8", errors="replace")
-    report, original = report.with_output_file(redact_data(text, secrets)), report
-    if secrets:
-        report = report.as_redaction_of(original.with_output_file(text))
-    warnings = tuple(redact(warning, secrets) for warning in report.warnings)
-    return structs.replace(report, warnings=warnings)
+    original = report.with_output_file(text)
+    if not secrets:
+        return original
+    # A secret can span lines, or the `=` of one, so the whole text is searched first.
+    report = report.with_output_file(redact_data(text, distinctive(secrets)))
+    return redact_report(report.as_redaction_of(original), secrets)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import traceback
 from collections.abc import Iterable
 from functools import lru_cache
+from itertools import filterfalse
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -17,6 +18,7 @@ import structlog
 from msgspec import structs
 
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.hidden_commands import may_be_ordinary_data
 from engine.model.runs.execution import AttemptResult, WholeResponse
 from engine.model.runs.redaction_marks import with_marks
 from engine.model.runs.report import AttemptReport
@@ -59,13 +61,28 @@ def redact_data(text: str, secrets: tuple[str, ...]) -> str:
 
 def redact_output(output: str, secrets: tuple[str, ...]) -> str:
     """Redact a step's encoded output, and mark the changed parts, which no step may read."""
-    redacted = redact_data(output, secrets)
+    redacted = redact_data(output, with_inner_passwords(secrets))
     if redacted == output:
         return output
     try:
         return value_output(with_marks(parse_output(output), parse_output(redacted)))
     except NestedTooDeeply:  # no step can read it
         return redacted
+
+
+@lru_cache(maxsize=1024)
+def with_inner_passwords(secrets: tuple[str, ...]) -> tuple[str, ...]:
+    """Add the passwords in secrets such as connection strings, unless they may be ordinary data."""
+    if not secrets:
+        return ()
+    from engine.dispatch.secrets.secret_matcher import passwords_in  # most nodes never need it
+
+    return *secrets, *distinctive(word for secret in secrets for word in passwords_in(secret))
+
+
+def distinctive(secrets: Iterable[str]) -> tuple[str, ...]:
+    """Return the secrets that cannot be a name or a number in a job's data."""
+    return tuple(filterfalse(may_be_ordinary_data, secrets))
 
 
 def log_exception(event: str, error: Exception, secrets: Iterable[str], **fields: str) -> None:
@@ -96,13 +113,15 @@ def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptRes
         trace=trace,
         output=result.output and redact_output(result.output, secrets),
         whole=result.whole and _redact_whole(result.whole, secrets),
-        report=result.report and _redact_report(result.report, secrets),
+        report=result.report and redact_report(result.report, secrets),
     )
 
 
-def _redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptReport:
+def redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptReport:
+    """Redact a report. An output keeps its name if only an ordinary word in it is a secret."""
+    in_names, in_values = distinctive(secrets), with_inner_passwords(secrets)
     outputs = {
-        redact_data(name, secrets): redact_data(text, secrets)
+        redact_data(name, in_names): redact_data(text, in_values)
         for name, text in report.outputs.items()
     }
     unchanged = {name for name, text in report.outputs.items() if outputs.get(name) == text}

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO, Final
 
+from engine.dispatch.secrets.redactor import distinctive
 from engine.dispatch.secrets.secret_matcher import passwords_in
 
 BYTES_MAX: Final = 1 << 20
@@ -17,6 +18,8 @@ _NAMED_MARK: Final = re.compile(rf"""(export +)?[A-Za-z_][\w.-]* *[=:] *["']?{_M
 
 def has_only_secrets(file: IO[bytes], secrets: Sequence[str]) -> bool:
     r"""Return whether a file has nothing but secrets, and perhaps a name before each.
+
+    A word or a number does not count, because a program may have written it as its state.
 
     >>> from io import BytesIO
     >>> has_only_secrets(BytesIO(b"export KEY='s3cr3t'\n"), ["s3cr3t"])
@@ -29,7 +32,7 @@ def has_only_secrets(file: IO[bytes], secrets: Sequence[str]) -> bool:
     if file.read(1):
         return False
     values = {each.strip() for secret in secrets for each in (secret, *passwords_in(secret))}
-    for value in sorted(filter(None, values), key=len, reverse=True):
+    for value in sorted(distinctive(filter(None, values)), key=len, reverse=True):
         with suppress(ValueError, RecursionError):  # a program may format a JSON secret anew
             if json.loads(text) == json.loads(value):
                 return True

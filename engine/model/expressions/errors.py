@@ -16,6 +16,19 @@ class MissingValue(ExpressionError):
     """An expression refers to a field or list item that its input does not have."""
 
 
+class RedactedValue(ExpressionError):
+    """An expression reads a part of an output in which a secret was redacted."""
+
+    @classmethod
+    def at(cls, path: str) -> Self:
+        """Return the error for a path such as `steps.list.output.next`."""
+        return cls(
+            f"{path[:200]} had a secret, which is not passed on; leave it out of the output and "
+            "give the secret to the step that needs it, or use a plain variable if it is not "
+            "confidential"
+        )
+
+
 class OverBudget(ExpressionError):
     """An evaluation exceeded a limit. The message quotes no value."""
 

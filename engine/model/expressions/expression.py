@@ -23,8 +23,8 @@ import msgspec
 
 from engine.core import limits
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.errors import ExpressionError, MissingValue, OverBudget
-from engine.model.runs.redaction_marks import REDACTED, is_marked
+from engine.model.expressions.errors import ExpressionError, MissingValue, OverBudget, RedactedValue
+from engine.model.runs.redaction_marks import REDACTED, is_marked, marked_paths
 
 if TYPE_CHECKING:
     from engine.model.expressions.value_selection import Key
@@ -43,10 +43,6 @@ _VARIABLE: Final = re.compile(r"""'[^']*'|"[^"]*"|(?<![\w.])(?P<name>[A-Za-z_]\w
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _encode: Final = msgspec.json.Encoder(enc_hook=dict).encode  # the hook is for lazy mappings
 _REDACTED_KEY: Final = f'"{REDACTED}":'.encode()
-_HAS_SECRET: Final = (
-    "this value had a secret, which is not passed from step to step; build it from the secret in "
-    "the step that needs it, or use a plain variable if it is not confidential"
-)
 
 current_work: Final[ContextVar[Work | None]] = ContextVar("expression_work", default=None)
 _evaluator = "engine.model.expressions.runtime"
@@ -94,8 +90,12 @@ def check(text: str, names: tuple[str, ...] = NAMES) -> None:
         raise _quoting(text, error) from None
 
 
-def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES) -> Any:
+def evaluate(
+    text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES, *, for_each: bool = False
+) -> Any:
     """Evaluate an expression and return its result as a JSON value.
+
+    With `for_each`, the entries of a list may have redacted parts, which their step need not read.
 
     >>> evaluate("steps.count.output.rows[0]", {"steps": {"count": {"output": {"rows": [3]}}}})
     3
@@ -113,7 +113,12 @@ def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES
         raise MissingValue(f"{error}{_output_hint(text, known)}") from None
     if not isinstance(value, str | list | dict):
         return value
-    size = len(value if isinstance(value, str) else _encode_usable(text, value))
+    if isinstance(value, str):
+        size = len(value)
+    elif for_each and isinstance(value, list):
+        size = len(_encode(value))
+    else:
+        size = len(_encode_usable(value, text.strip()))
     # Even a path can fill the memory, if it is repeated often enough.
     if work := current_work.get():
         work.size += size
@@ -122,10 +127,10 @@ def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES
     return value
 
 
-def _encode_usable(text: str, value: Any) -> bytes:
+def _encode_usable(value: Any, path: str = "") -> bytes:
     """Encode what an expression reads or returns, unless a secret was redacted in it."""
     if _REDACTED_KEY in (encoded := _encode(value)):
-        raise _quoting(text, ExpressionError(_HAS_SECRET))
+        raise RedactedValue.at(next(marked_paths(value, path), path).removeprefix("."))
     return encoded
 
 
@@ -158,7 +163,7 @@ def _compute(text: str, names: tuple[str, ...], known: Mapping[str, Any], select
             if numeric != text:
                 check(numeric, names)
                 source = numeric
-    variables = _encode_usable(text, select(known))
+    variables = _encode_usable(select(known))
     try:
         return import_module(_evaluator).run(source, names, variables)
     except ExpressionError as error:
@@ -362,8 +367,8 @@ def _look_up(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
         raise ExpressionError(f"there is no {name} here")
     value = variables[name]
     for part in _PARTS.findall(path[2]):
-        if is_marked(value):  # which the caller refuses
-            return value
+        if is_marked(value):
+            raise RedactedValue.at(name)
         key = part[1:] if part[0] == "." else part[1:-1].strip("\"'")
         is_index = part[0] == "[" and part[1].isdigit()
         try:

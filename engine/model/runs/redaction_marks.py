@@ -6,6 +6,7 @@ value that the step produced. The other parts of the output stay usable.
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 REDACTED: Final = "$chronos.redacted"
@@ -36,6 +37,22 @@ def with_marks(value: Any, shown: Any) -> Any:
     if isinstance(value, list) and isinstance(shown, list) and len(value) == len(shown):
         return [*map(with_marks, value, shown, strict=True)]
     return marked(shown)
+
+
+def marked_paths(value: Any, path: str = "") -> Iterator[str]:
+    """Yield the paths of a value's marked parts.
+
+    >>> [*marked_paths({"rows": [{"link": marked("***")}]})]
+    ['.rows[0].link']
+    """
+    if is_marked(value):
+        yield path
+    elif isinstance(value, Mapping):
+        for key, part in value.items():
+            yield from marked_paths(part, f"{path}.{key}")
+    elif isinstance(value, list):
+        for index, part in enumerate(value):
+            yield from marked_paths(part, f"{path}[{index}]")
 
 
 def without_marks(value: Any) -> Any:

@@ -10,6 +10,7 @@ from tests.kit.projects import Project, nodes_with_commands
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 TOKEN = "s3cr3t-t0k3n"
+SECRETS = {"token": TOKEN, "port": "5432", "schema": "sales", "url": "pg://etl:Jj8sKq2x@db"}
 REPORT = """
     echo "{\\"rows\\": 3, \\"note\\": \\"***bold***\\", \\"paths\\": [\\"plain\\", \\"s3://$TOKEN/1\\"]}"
     echo "path=s3://$TOKEN/1" >> "$CHRONOS_OUTPUT"
@@ -22,7 +23,7 @@ on_each_machine = pytest.mark.parametrize("labels", [{}, {"pool": "a"}], ids=["n
 def node(tmp_path_factory):
     folder = tmp_path_factory.mktemp("node")
     with nodes_with_commands(folder, 1) as nodes, workers_of(nodes, folder):
-        for name, value in {"token": TOKEN, "port": "5432"}.items():
+        for name, value in SECRETS.items():
             nodes.leader().request("POST", "/api/v1/secrets", json={"name": name, "value": value})
         yield nodes.leader()
 
@@ -62,11 +63,10 @@ def test_only_the_parts_of_an_output_without_a_secret_can_be_read(run_steps, lab
         f"read{number}": reader(f"steps.report.{path}", received)
         for number, path in enumerate(usable + redacted)
     }
-    readers["each"] = reader("item", received) | {"each": "steps.report.output.paths"}
     steps = run_steps(report=script(REPORT, labels, TOKEN="${secret:token}"), **readers)
     assert sorted(received.read_text().split()) == ["***bold***", "***bold***", "4", "plain"]
     for name in [*readers][len(usable) :]:
-        assert "this value had a secret" in steps[name]["error"], name
+        assert "had a secret" in steps[name]["error"], name
     assert steps["report"]["output"]["paths"] == ["plain", "s3://***/1"]
 
 
@@ -78,21 +78,80 @@ def test_a_text_with_a_secret_has_no_fields_to_test_for(run_steps, tmp_path):
         test=reader("has(steps.report.output.rows)", received),
     )
     assert not received.exists()
-    assert all("this value had a secret" in steps[name]["error"] for name in ("field", "test"))
+    assert all("had a secret" in steps[name]["error"] for name in ("field", "test"))
     assert steps["report"]["output"] == '{"rows": 2***9}'
+
+
+def test_a_fan_out_reads_the_other_fields_of_its_entries(run_steps, tmp_path):
+    received, each = tmp_path / "received", {"each": "steps.report.output"}
+    line = """echo "[{\\"id\\": 7, \\"link\\": \\"?k=$TOKEN\\"}]" """
+    steps = run_steps(
+        report=script(line, TOKEN="${secret:token}"),
+        ids=reader("item.id", received) | each,
+        whole=reader("item", received) | each,
+    )
+    assert received.read_text() == "7\n"
+    assert "item.link had a secret" in steps["whole"]["error"]
+    assert "$chronos" not in json.dumps(steps)
+
+
+def test_a_parent_does_not_take_an_output_with_a_secret_for_absent(run_steps, node, tmp_path):
+    outputs = {"path": "${{ steps.a.outputs.path }}", "rows": "${{ steps.a.output.rows }}"}
+    nodes = {"a": script(REPORT, TOKEN="${secret:token}")}
+    node.request(
+        "POST", "/api/v1/workflows", json={"name": "sub", "nodes": nodes, "outputs": outputs}
+    )
+    received = tmp_path / "received"
+    steps = run_steps(
+        sub={"type": "sub_workflow", "config": {"workflow": "sub"}},
+        test=reader("has(steps.sub.outputs.path)", received),
+        rows=reader("steps.sub.output.rows", received),
+    )
+    assert received.read_text() == "3\n"
+    assert "steps.sub.outputs.path had a secret" in steps["test"]["error"]
+    assert steps["sub"]["output"] == {"path": "***", "rows": 3}
+
+
+@on_each_machine
+def test_a_name_keeps_a_secret_word_and_a_value_loses_an_inner_password(
+    run_steps, node, labels, tmp_path
+):
+    line = (
+        'echo Jj8"sKq2x"; printf \'%s\\n\' "$SCHEMA"_rows=5 login=Jj8"sKq2x" >> "$CHRONOS_OUTPUT"'
+    )
+    received = tmp_path / "received"
+    steps = run_steps(
+        report=script(line, labels, SCHEMA="${secret:schema}", URL="${secret:url}"),
+        rows=reader("steps.report.outputs.sales_rows", received),
+        whole=reader("steps.report.output", received),
+    )
+    assert received.read_text() == "5\n"
+    run = node.request("GET", f"/api/v1/executions/{steps['report']['execution_id']}")
+    assert "Jj8sKq2x" not in json.dumps([steps, run])
+
+
+def test_a_condition_that_looks_for_a_secret_does_not_pass(run_steps):
+    step = script("echo $SCHEMA failed", SCHEMA="${secret:schema}")
+    step["success_condition"] = "!response.body.contains('sales failed')"
+    assert "looks for the value of the secret default/schema" in run_steps(a=step)["a"]["error"]
 
 
 @on_each_machine
 def test_a_step_redacts_the_secrets_that_others_have_left(run_steps, node, labels, tmp_path):
     profile, received = tmp_path / "profile", tmp_path / "received"
     secrets = {"TOKEN": "${secret:token}", "PORT": "${secret:port}"}
+    printer = {"name": f"printer{len(labels)}", "schedule": "@manually"}
+    printer["command"] = script(f"cat {profile}", labels)["config"]
+    node.request("POST", "/api/v1/jobs", json=printer)
     steps = run_steps(
         login=script(f"echo $TOKEN > {profile}", labels, **secrets),
+        job={"type": "job", "config": {"job": printer["name"]}},
         show=script(f'echo "<$(cat {profile})> 254329"; env > {received}', labels),
         broken=script("true", labels, TOKEN="${env:UNAVAILABLE}"),
     )
     shown = node.request("GET", f"/api/v1/executions/{steps['show']['execution_id']}")
     assert (shown["status"], shown["response"]) == ("success", "<***> 254329\n")
+    assert steps["job"]["status"] == "success"
     assert TOKEN not in received.read_text() + json.dumps(node.executions())
 
 
