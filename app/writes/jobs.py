@@ -23,6 +23,7 @@ from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
 from app.writes.renames import check_not_renamed, check_rename_has_effect, with_renamed_dependents
 from app.writes.secret_holders import holders_after, written_credentials
+from app.writes.secrets_in_values import check_secrets_in_values
 from app.writes.selectors import scoped_job, warn_about_reach
 from app.writes.timed_edits import TimedEdits
 from engine.core import limits
@@ -241,6 +242,7 @@ class Jobs:
         spec, enabled = self._parser.parse(document, job)
         if shared is None:
             check_command_passwords(spec, job)
+            check_secrets_in_values(spec)
         spec = resolved_follower(self._view, spec, document, job)
         if canary and canary.trial and not allows_trial(self._view, job):
             reason = "a trial is not possible with covers, or in a chain that shares one schedule"
@@ -495,6 +497,7 @@ class Jobs:
                     warn_about_reach(self._view, spec)
                     check_request(spec)
                     check_command_passwords(spec, restores.kept if restores else None)
+                    check_secrets_in_values(spec)
                     identity = ReplicatedJobData(
                         restores.id if restores else job_id(request_id, position), 1
                     )
