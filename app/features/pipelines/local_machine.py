@@ -131,7 +131,8 @@ class _Attempt:
         workspace = Workspaces(WorkArea(area), self, SDK_FOLDER).create(order, own_account())
         try:
             command = await _prepared(workspace, order, area)
-            _put_left_files(self._local.left_files, Path(command.env[CODE_VARIABLE]))
+            if left_files := self._local.left_files:
+                _put_left_files(left_files, Path(command.env[CODE_VARIABLE]))
             (values := self._scratch / "output").touch()
             status, output = _run_process(order, command, values)
             report = NO_REPORT.with_output_file(values.read_text("utf-8", "replace"))

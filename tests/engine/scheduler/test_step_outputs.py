@@ -131,7 +131,7 @@ def test_a_slow_fan_out_yields_to_other_runs():
 async def test_jobs_fire_while_an_expression_is_being_evaluated(monkeypatch):
     is_evaluating, may_finish = threading.Event(), threading.Event()
 
-    def slow_expression(_text, _variables):
+    def slow_expression(_text, _variables, **_options):
         is_evaluating.set()
         return may_finish.wait(30)
 
