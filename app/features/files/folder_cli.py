@@ -44,6 +44,7 @@ def folder(
         names = [name] if name else [file["name"] for file in listed["files"]]
         deleted = listed["deleted"]
         if clear and name in deleted:
+            confirm(f"Bring back {name} for {ref}?", yes=yes)
             client.jobs.clear_working_folder(job_ref(ref), name=name)
             print_notice(f"the next run of {ref} gets {name} from its code again")
         elif clear:

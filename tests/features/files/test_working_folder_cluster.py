@@ -441,7 +441,7 @@ def test_a_deleted_file_of_the_code_is_listed_and_can_be_brought_back(project):
     log = project.ctl("run", "logs", failed["id"]).stdout
     assert "earlier work has deleted seed.csv from the code" in log
     assert "exit status 1" in project.try_ctl("run", "debug", failed["id"]).output
-    project.ctl("job", "folder", "consumer", "seed.csv", "--clear")
+    project.ctl("job", "folder", "consumer", "seed.csv", "--clear", "--yes")
     assert project.succeed("consumer")["response"] == "1"
     project.write({"seed.csv": "2"})
     project.apply()
