@@ -58,6 +58,7 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
         job=job,
         neighbor_secrets=None if job.spec.labels else neighbor_secrets(view, run, job),
         sensitive=sensitive,
+        returns_credential=_returns_credential(view, run),
         gates_others=job.spec.as_cron and _gates_others(view, run, job),
         lends_folder=job.spec.keeps_folder and bool(view.waited_for_by(job.id)),
     )
@@ -68,7 +69,7 @@ def neighbor_secrets(
 ) -> set[str] | None:
     """Return the secrets that the other commands of a workflow may leave for a step to find.
 
-    A node considers all commands. A worker is told only the secrets that it can get anyway.
+    A node considers all commands. A worker is sent only the secrets that it can get anyway.
     """
     if run.part is None or step.spec.protocol not in LOG_PROTOCOLS:
         return None
@@ -78,6 +79,13 @@ def neighbor_secrets(
             if other.secrets and other.protocol in LOG_PROTOCOLS and may_run_here(other):
                 names.update(other.secrets)
     return names.difference(step.spec.secrets)
+
+
+def _returns_credential(view: View, run: Execution) -> bool:
+    parent = view.execution(run.part.run) if run.part else None
+    if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
+        return False
+    return bool(paths_below(view.sensitive_paths(workflow), "steps", run.part.node, "output"))
 
 
 def _gates_others(view: View, run: Execution, job: Job) -> bool:
@@ -170,13 +178,20 @@ def _with_shown_outputs(result: AttemptResult, named: dict[str, Masked]) -> Atte
 
 
 async def reported_result(
-    view: View, request: Request, result: AttemptResult, logs: LogStore | None = None
+    view: View,
+    request: Request,
+    result: AttemptResult,
+    logs: LogStore | None = None,
+    secrets: tuple[str, ...] = (),
 ) -> AttemptResult:
-    """Check and redact a result that a worker or a target has reported through the API."""
+    """Check and redact a result that a worker or a target has reported through the API.
+
+    `secrets` are those that have already been redacted in it.
+    """
     if request.checks_response or result.may_have_error_lines:
         from engine.dispatch.response_check import checked_result  # few jobs need it
 
-        result = await asyncio.to_thread(checked_result, request, result, logs)
+        result = await asyncio.to_thread(checked_result, request, result, logs, secrets)
     return protected_result(view, request, result)
 
 

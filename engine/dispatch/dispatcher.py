@@ -52,6 +52,7 @@ class Request(Record, frozen=True, kw_only=True):
         neighbor_secrets: the names of the secrets that a workflow's other commands may have left on
             this step's machine. They are added to `secrets` only to be redacted.
         sensitive: the run's own sensitive values. Unlike secrets, they stay in a step's output.
+        returns_credential: whether a later step uses this one's output as a credential.
         is_sampled: whether the trace is sampled, which is passed on to the target.
         checks_response: whether a success condition or a plugin needs the whole response.
         discards_output: whether the response is captured only for that check.
@@ -70,6 +71,7 @@ class Request(Record, frozen=True, kw_only=True):
     secrets: Mapping[str, str] = MappingProxyType({})
     neighbor_secrets: set[str] | None = None
     sensitive: tuple[str, ...] = ()
+    returns_credential: bool = False
     is_sampled: bool = True
     checks_response: bool = False
     discards_output: bool = False
@@ -80,6 +82,11 @@ class Request(Record, frozen=True, kw_only=True):
     def stores_output(self) -> bool:
         """Whether a later workflow step reads the output, which therefore enters the Raft log."""
         return self.execution.captures_output and not self.discards_output
+
+    @property
+    def stores_log(self) -> bool:
+        """Whether the attempt has a log, which is written before a returned credential is known."""
+        return self.job.spec.stores_log and not self.returns_credential
 
     @property
     def covers_period(self) -> bool:

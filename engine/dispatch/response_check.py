@@ -17,21 +17,35 @@ from engine.dispatch.new_errors import with_new_errors
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.response_metrics import with_job_metrics
 from engine.dispatch.secrets.redactor import redact_result
+from engine.dispatch.secrets.stand_ins import asks_for_asterisks, response_with, stand_ins
 from engine.logs.store import LogStore
-from engine.model.jobs.success_condition import condition_error
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.job import JobSpec
+from engine.model.jobs.success_condition import FALSE_CONDITION, condition_error
 from engine.model.runs.attempt_trace import with_final_error
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
 from engine.model.runs.report import NO_REPORT
 from engine.model.workflows.step_output import unavailable
 
 THREADS: Final = 4
+_IN_DOUBT: Final = (
+    "the success condition depends on a secret that is redacted in the response; use a plain "
+    "variable for that value if it is not confidential"
+)
 _NOT_CAPTURED: Final = WholeResponse(output=unavailable("was not provided by the protocol"))
 
 
 def checked_result(
-    request: Request, result: AttemptResult, logs: LogStore | None = None
+    request: Request,
+    result: AttemptResult,
+    logs: LogStore | None = None,
+    secrets: tuple[str, ...] = (),
 ) -> AttemptResult:
-    """Apply the job's metrics and success condition, and drop the whole response. May be slow."""
+    """Apply the job's metrics and success condition, and drop the whole response. May be slow.
+
+    `secrets` are those that have been redacted in the result.
+    """
+    redacted = stand_ins((*secrets, *request.sensitive))
     spec, whole = request.job.spec, result.whole or _NOT_CAPTURED
     result = structs.replace(result, whole=UNSET)
     if logs:
@@ -39,7 +53,7 @@ def checked_result(
             result = with_new_errors(request.job.id, result, logs)
     if spec.metrics and not result.lease:
         try:
-            result = with_job_metrics(spec, result, whole, logs)
+            result = with_job_metrics(spec, result, whole, logs, redacted)
         except Exception as error:  # such as data that the CEL library rejects
             warning = f"the job's metrics cannot be evaluated: {describe_error(error)}"
             result = structs.replace(
@@ -48,10 +62,27 @@ def checked_result(
     if not spec.success_condition or result.outcome is not AttemptOutcome.SUCCESS or result.lease:
         return result
     try:
-        reason = condition_error(spec, result.status_code, whole, result.report or NO_REPORT)
+        reason = _condition_error(spec, result, whole, redacted)
     except Exception as error:  # such as data that the CEL library rejects
         reason = f"the success condition cannot be evaluated: {describe_error(error)}"
     return structs.replace(_failed(result, reason), is_definite=True) if reason else result
+
+
+def _condition_error(
+    spec: JobSpec, result: AttemptResult, whole: WholeResponse, redacted: list[str]
+) -> str:
+    """Return why a result does not meet its condition, or why redaction leaves that in doubt."""
+    report = result.report or NO_REPORT
+    reason = condition_error(spec, result.status_code, whole, report)
+    for secret in () if asks_for_asterisks(spec.success_condition) else redacted:
+        outputs = {name: text.replace(HIDDEN, secret) for name, text in report.outputs.items()}
+        restored = response_with(secret, whole), structs.replace(report, outputs=outputs)
+        if restored == (whole, report):  # nothing was redacted
+            break
+        other = condition_error(spec, result.status_code, *restored)
+        if (reason and not other) or (not reason and other.startswith(FALSE_CONDITION)):
+            return _IN_DOUBT
+    return reason
 
 
 def _failed(result: AttemptResult, reason: str) -> AttemptResult:
@@ -96,14 +127,17 @@ class ResponseChecker:
         def shortened(full: AttemptResult) -> AttemptResult:
             return structs.replace(full, response=full.response[:shown_max])
 
+        def checked(redacted: AttemptResult) -> AttemptResult:
+            return checked_result(request, redacted, logs, secrets)
+
         def finish(judged: AttemptResult) -> None:
             with suppress(RuntimeError):  # the checker has been closed
-                threads.submit(lambda: then(checked_result(request, shortened(judged), logs)))
+                threads.submit(lambda: then(checked(shortened(judged))))
 
         def start() -> None:
             try:
                 if not (request.checks_response and self._hooks.judges(request)):
-                    then(checked_result(request, redact_result(shortened(result), secrets), logs))
+                    then(checked(redact_result(shortened(result), secrets)))
                     return
                 redacted = redact_result(shortened(result), (*secrets, *request.sensitive))
                 # Plugins do not see the step's output, in which later steps need sensitive values.

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
+from itertools import chain
 from typing import Final
 
 from msgspec import UNSET, structs
 
 from engine.core.numbers import plain_number
 from engine.dispatch.response_capture import LOG_PROTOCOLS
+from engine.dispatch.secrets.stand_ins import asks_for_asterisks, response_with
 from engine.logs.store import LogId, LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError
@@ -25,23 +28,61 @@ SEARCHED_BYTES_MAX: Final = 64 << 20
 """How much of the end of a log is searched. The attempt's timeout runs meanwhile."""
 LINE_CHARS_MAX: Final = 10_000
 """In a longer line, the first match counts, because finding all can take quadratic time."""
+_IN_DOUBT: Final = (
+    "it depends on a secret that is redacted; use a plain variable for that value if it is not "
+    "confidential"
+)
 _ANSI: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")
 
 
 def with_job_metrics(
-    spec: JobSpec, result: AttemptResult, whole: WholeResponse, logs: LogStore | None
+    spec: JobSpec,
+    result: AttemptResult,
+    whole: WholeResponse,
+    logs: LogStore | None,
+    redacted: Sequence[str] = (),
 ) -> AttemptResult:
-    """Add a job's metrics to a result. Those that a success lacks become warnings."""
+    """Add a job's metrics to a result. Those that a success lacks become warnings.
+
+    A metric that depends on one of the `redacted` secrets becomes an output that no step can read.
+    """
+    texts = partial(_searched_texts, spec, result, whole, logs)
+    found, problems = _metric_values(spec, result.status_code, whole, texts())
+    in_doubt = set[str]()
+    if redacted and any(HIDDEN in text for text in chain(whole.headers.values(), texts())):
+        for secret in redacted:
+            restored = (text.replace(HIDDEN, secret) for text in texts())
+            other, _ = _metric_values(
+                spec, result.status_code, response_with(secret, whole), restored
+            )
+            in_doubt.update(name for name, value in other.items() if value != found.get(name))
+    for metric in spec.metrics:
+        if asks_for_asterisks(metric.pattern or metric.expression):
+            in_doubt.discard(metric.name)
+        elif metric.name in in_doubt:
+            found.pop(metric.name, None)
+            problems[metric.name] = _IN_DOUBT
+    before, missing = result.report or NO_REPORT, sorted(problems.keys() - found.keys())
+    warnings = (f"the metric {name!r} is missing: {problems[name]}" for name in missing)
+    report = before.with_metrics(found.items()).with_warnings(*warnings)
+    if in_doubt:
+        hidden = ((name, HIDDEN, name) for name in sorted(in_doubt))
+        report = report.with_values(hidden).as_redaction_of(report)
+    if result.outcome is not AttemptOutcome.SUCCESS:
+        report = structs.replace(report, warnings=before.warnings)
+    return structs.replace(result, report=UNSET if report == NO_REPORT else report)
+
+
+def _metric_values(
+    spec: JobSpec, status: int, whole: WholeResponse, texts: Iterable[str]
+) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the text of each metric that is found, and the reason for each that is not."""
     patterns = {metric.name: metric.pattern for metric in spec.metrics if metric.pattern}
     found, problems = dict[str, str](), dict.fromkeys(patterns, "no line matches its pattern")
-    for text in _searched_texts(spec, result, whole, logs) if patterns else ():
+    for text in texts if patterns else ():
         for name, pattern in patterns.items():
             try:
-                group = last_match(pattern, text)
-                if group and spec.secrets and _touches_redaction(group, text):
-                    found.pop(name, None)
-                    problems[name] = "its digits contain a secret, and were redacted"
-                elif group is not None:
+                if (group := last_match(pattern, text)) is not None:
                     # Programs that group the digits in their messages write a decimal point.
                     found[name] = plain_number(group.strip(), ".") or group.strip()
             except ValueError as error:  # RE2 rejects a few patterns that pass validation
@@ -49,21 +90,11 @@ def with_job_metrics(
     for metric in spec.metrics:
         if metric.expression:
             try:
-                value = response_value(metric.expression, spec, result.status_code, whole, {})
+                value = response_value(metric.expression, spec, status, whole, {})
                 found[metric.name] = value.strip() if isinstance(value, str) else json.dumps(value)
             except ExpressionError as error:
                 problems[metric.name] = str(error)
-    before, missing = result.report or NO_REPORT, sorted(problems.keys() - found.keys())
-    warnings = (f"the metric {name!r} is missing: {problems[name]}" for name in missing)
-    report = before.with_metrics(found.items()).with_warnings(*warnings)
-    if result.outcome is not AttemptOutcome.SUCCESS:
-        report = structs.replace(report, warnings=before.warnings)
-    return structs.replace(result, report=UNSET if report == NO_REPORT else report)
-
-
-def _touches_redaction(number: str, text: str) -> bool:
-    """Return whether a number may be the rest of a longer one, as 2 is of `2***9`."""
-    return f"{number}{HIDDEN}" in text or f"{HIDDEN}{number}" in text
+    return found, problems
 
 
 def _searched_texts(

@@ -65,7 +65,7 @@ class TargetReports:
         if request is None:
             return await self._batcher.take(redact_result(result, (token,)))
         result = with_response(request, result, text_response(output))
-        run = request.execution
+        run, secrets = request.execution, tuple[str, ...]()
         if result.error or output or run.said or result.report:
             secrets = (token, *await self._secrets(request))
             result = redact_result(result, secrets)
@@ -75,7 +75,7 @@ class TargetReports:
                     result.report or NO_REPORT, log=await self._logs.finish(run, text)
                 )
                 result = structs.replace(result, report=report)
-        result = await reported_result(self._view, request, result, self._logs.store)
+        result = await reported_result(self._view, request, result, self._logs.store, secrets)
         return await self._batcher.take(result)
 
     async def log(self, report: AttemptOutput, token: str) -> bool:

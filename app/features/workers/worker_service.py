@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final
 
@@ -380,7 +380,13 @@ class WorkerService:
         if ran.has_content and (files := self._files()):
             ran = await files.publish(order, ran)
         result = result_of_run(request, order, order.command, ran, started_us, took_us)
-        return await reported_result(self._view, request, result, self._logs)
+        secrets = tuple[str, ...]()
+        if request.checks_response and job.spec.secrets:
+            with suppress(ChronosError):  # refusing the report would lose the result of the work
+                secrets = await await_secrets(
+                    lambda: with_server(request, self._open_secret, no_connections)[1]
+                )
+        return await reported_result(self._view, request, result, self._logs, secrets)
 
     async def dismiss(self, name: str, session: str, actor: str) -> None:
         """Remove a worker that is shutting down, so that its remaining attempts are retried.

@@ -288,7 +288,7 @@ def order_of(request: Request) -> Order:
         semaphores=spec.semaphores,
         captures_output=execution.captures_output,
         merges_streams=not (spec.separate_streams or execution.captures_output),
-        stores_log=spec.stores_log,
+        stores_log=request.stores_log,
         tolerates_gaps=request.discards_output and not reads_body(spec),
         dates=_date_variables(request, options.get("env") or {}),
         code=spec.code.digest if spec.code else "",

@@ -92,7 +92,7 @@ class RemoteDispatcher[K: PooledClient](PooledDispatcher[K]):
         """Track an attempt's work, and return its result."""
         key, resources = _key(request), AsyncExitStack()
         secrets = (*request.secrets.values(), *request.sensitive)
-        log = LogWriter(self.limits.logs if request.job.spec.stores_log else None, LogId(*key))
+        log = LogWriter(self.limits.logs if request.stores_log else None, LogId(*key))
 
         def show(text: str) -> None:
             log.notice(redact(text, secrets))

@@ -15,7 +15,7 @@ from msgspec import structs
 from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.http.webhook_connection import apply_connection, static_auth_of
-from engine.dispatch.secrets.redactor import credentials_of, redact_data
+from engine.dispatch.secrets.redactor import credentials_of
 from engine.model.connection import Connection, connection_of
 from engine.model.credentials.hosts import (
     SecretHostRestriction,
@@ -31,7 +31,6 @@ from engine.model.credentials.references import (
 from engine.model.egress import EgressPolicy
 from engine.model.jobs.hidden_commands import may_be_ordinary_data
 from engine.model.jobs.job import JobSpec
-from engine.model.jobs.success_condition import looks_for
 from engine.model.targets import options_of
 from engine.model.targets.server import Message, Server, hosts_of
 
@@ -371,20 +370,7 @@ def _secrets_of_job(spec: JobSpec, open_secret: OpenSecret) -> dict[str, Secret]
         if spec.namespace not in (secret.namespaces or (spec.namespace,)):
             reason = f"{name} is not for jobs of the namespace {spec.namespace}"
             raise Unsendable(reason, is_final=True)
-        if (spec.success_condition or spec.metrics) and _is_looked_for(secret, spec):
-            reason = (
-                f"its success condition or a metric looks for the value of the secret {name}, "
-                "which is redacted in the response; use a plain value if it is not confidential"
-            )
-            raise Unsendable(reason, is_final=True)
     return secrets
-
-
-def _is_looked_for(secret: Secret, spec: JobSpec) -> bool:
-    value = secret.value.strip()
-    return redact_data(value, (value,)) != value and looks_for(
-        spec, value
-    )  # unless it is too short
 
 
 def _open_all[T](names: Iterable[str], open_one: Callable[[str], T]) -> dict[str, T]:

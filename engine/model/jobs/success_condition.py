@@ -13,7 +13,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from engine.model.expressions.errors import CelUnavailable, ExpressionError
-from engine.model.expressions.expression import Work, check, evaluate, referenced_paths, strings_in
+from engine.model.expressions.expression import Work, check, evaluate, referenced_paths
 from engine.model.jobs.job import HEARTBEAT, WORKFLOW, JobSpec
 from engine.model.runs.execution import WholeResponse
 from engine.model.runs.report import NO_REPORT, AttemptReport
@@ -65,17 +65,6 @@ def check_expression(
         reader.add_problem(field, str(error), f"a CEL expression, such as {example}")
     for name in sorted(_used_fields(text).difference(_RESPONSE_FIELDS)):
         reader.add_problem(field, f"a response has no {name}", one_of(name, _RESPONSE_FIELDS))
-
-
-def looks_for(spec: JobSpec, text: str) -> bool:
-    """Return whether a job's condition or metrics have a text in a string, or in a JSON field."""
-    words = []
-    for expression in (spec.success_condition, *(metric.expression for metric in spec.metrics)):
-        words += strings_in(expression)
-        words += (
-            str(key) for path in referenced_paths(expression, RESPONSE_NAMES) for key in path[2:]
-        )
-    return any(text in word for word in words)
 
 
 def condition_error(

@@ -30,7 +30,7 @@ def with_marks(value: Any, shown: Any) -> Any:
     if value == shown:
         return shown
     if isinstance(value, dict) and isinstance(shown, dict):
-        if is_marked(value) and len(shown) == 1:  # it is being redacted once more
+        if is_marked(value) and len(shown) == 1:  # it is being redacted again
             return marked(*shown.values())
         if value.keys() == shown.keys():
             return {key: with_marks(part, shown[key]) for key, part in value.items()}

@@ -21,7 +21,7 @@ def spec(**fields):
     return parse_job({"name": "a", "schedule": "@daily", "dispatch": COMMAND} | fields)[0]
 
 
-def checked(body, report=NO_REPORT, logs=None, outcome="success", **fields):
+def checked(body, report=NO_REPORT, logs=None, outcome="success", secrets=(), **fields):
     result = AttemptResult(
         execution_id="exe_01",
         attempt=1,
@@ -32,7 +32,7 @@ def checked(body, report=NO_REPORT, logs=None, outcome="success", **fields):
         report=report,
     )
     request = Request(execution=None, job=unsaved_job(spec(**fields), enabled=True))
-    return checked_result(request, result, logs)
+    return checked_result(request, result, logs, secrets)
 
 
 @pytest.mark.parametrize(
@@ -59,11 +59,34 @@ def test_a_metric_is_a_number_or_a_warning(metrics, body, expected):
         assert (result.report.metrics, result.report.warnings) == ({"n": expected}, ())
 
 
-def test_the_rest_of_a_redacted_number_is_no_metric():
-    command = {"type": "command", "command": {"run": "true", "env": {"PORT": "${secret:port}"}}}
-    report = checked("files: 2***9", metrics={"n": {"pattern": r"(\d+)"}}, dispatch=command).report
-    assert not report.metrics
-    assert "contain a secret" in report.warnings[0]
+@pytest.mark.parametrize(
+    ("pattern", "body", "expected"),
+    [
+        (r"rows: (\d+)", "rows: 2***9", None),
+        (r"(\d+) into \w+", "10 into staging\n999 into ***", None),
+        (r"\w+\.orders: (\d+)", "***.orders: 12", None),
+        (r"rows: (\d+)", "*** has rows: 7", 7),
+        (r"\*\*\* (\d+)", "*** 7", 7),
+    ],
+)
+def test_a_metric_that_depends_on_a_redacted_secret_cannot_be_read(pattern, body, expected):
+    report = checked(body, secrets=("5432", "sales"), metrics={"n": {"pattern": pattern}}).report
+    assert report.metrics.get("n") == expected
+    assert report.redacted_outputs == (() if expected else ("n",))
+
+
+@pytest.mark.parametrize(
+    ("condition", "body", "is_in_doubt"),
+    [
+        ("!response.body.matches('ERROR in [a-z.]+')", "ERROR in ***.orders", True),
+        ("response.json.n == 2", '{"n": 2, "total": ***}', True),
+        ("response.json.n == 2", '{"n": 2, "schema": "***"}', False),
+        ("response.body.contains('*** done')", "*** done", False),
+    ],
+)
+def test_a_condition_that_depends_on_a_redacted_secret_fails(condition, body, is_in_doubt):
+    error = checked(body, secrets=("5432", "sales"), success_condition=condition).error
+    assert "depends on a secret" in error if is_in_doubt else not error
 
 
 def test_a_failure_gets_no_warning_about_its_metrics():

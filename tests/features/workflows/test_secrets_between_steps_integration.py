@@ -130,10 +130,58 @@ def test_a_name_keeps_a_secret_word_and_a_value_loses_an_inner_password(
     assert "Jj8sKq2x" not in json.dumps([steps, run])
 
 
-def test_a_condition_that_looks_for_a_secret_does_not_pass(run_steps):
-    step = script("echo $SCHEMA failed", SCHEMA="${secret:schema}")
+@on_each_machine
+def test_a_condition_does_not_pass_because_a_secret_was_redacted(run_steps, labels):
+    step = script("echo $SCHEMA failed", labels, SCHEMA="${secret:schema}")
     step["success_condition"] = "!response.body.contains('sales failed')"
-    assert "looks for the value of the secret default/schema" in run_steps(a=step)["a"]["error"]
+    assert "depends on a secret" in run_steps(a=step)["a"]["error"]
+
+
+@on_each_machine
+def test_the_token_of_a_login_reaches_its_reader_and_no_log(run_steps, node, labels, tmp_path):
+    received = tmp_path / "received"
+    steps = run_steps(
+        login=script("echo working >&2; echo n3k0t-nig0l | rev", labels),
+        use=script(f"echo $API_TOKEN > {received}", API_TOKEN="${{ steps.login.output }}"),
+    )
+    assert received.read_text() == "l0gin-t0k3n\n"
+    log = Project(tmp_path, node).ctl("run", "logs", steps["login"]["execution_id"]).stdout
+    assert sorted(log.split()) == ["***", "working"]
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"variables": {"url": "${secret:url}"}},
+        {"inputs": {"url": "${secret:url}"}},
+        {"nodes": {"a": {"type": "job", "config": {"job": "b", "inputs": {"u": "${secret:url}"}}}}},
+    ],
+)
+def test_a_reference_that_would_be_sent_as_text_is_refused(node, fields):
+    workflow = {"name": "text", "nodes": {"a": script("true")}} | fields
+    with pytest.raises(AssertionError, match="a secret reference is not expanded here"):
+        node.request("POST", "/api/v1/workflows", json=workflow)
+
+
+def test_a_trial_refuses_what_the_cluster_refuses(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.chdir(tmp_path)
+    received, project = tmp_path / "received", Project(tmp_path / "project", node)
+    steps = {
+        "report": script(REPORT, TOKEN="${secret:token}"),
+        "rows": reader("steps.report.output.rows", received),
+        "path": reader("steps.report.outputs.path", received),
+    }
+    workflow = {
+        "kind": "workflow",
+        "name": "w",
+        "nodes": steps,
+        "edges": ["report -> rows", "rows -> path"],
+    }
+    project.write({"w.yaml": json.dumps(workflow)})
+    tried = project.try_ctl("try", project.folder / "w.yaml", "--secret", f"token={TOKEN}")
+    assert "steps.report.outputs.path had a secret" in tried.output
+    assert received.read_text() == "3\n"
 
 
 @on_each_machine
