@@ -24,7 +24,7 @@ from tests.kit.servers.python_image import PYTHON_IMAGE, add_python_image
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
-KEY = "a-long-shop-key"
+KEY = "sh0p-k3y-7f3a"
 CONNECTIONS = {
     "container": {"connection": "container", "network": "none"},
     "kubernetes": "kubernetes",
