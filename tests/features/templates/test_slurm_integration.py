@@ -212,4 +212,4 @@ def test_what_a_job_writes_beside_its_code_is_there_for_its_next_run(nodes, add_
     project.apply(document)
     project.succeed(job)
     assert "trained\ntrained\nmain.sh\nnew models\n" in project.succeed(job)["response"]
-    assert "old" not in project.ctl("job", "folder", job).stdout
+    assert "old deleted" in " ".join(project.ctl("job", "folder", job).stdout.split())
