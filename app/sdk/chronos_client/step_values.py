@@ -27,6 +27,14 @@ METRICS_MAX: Final = 50
 _SCALARS: Final = (type(None), bool, int, float, str)
 _COLLECTIONS: Final[dict[str, Callable[..., Any]]] = {"list": list, "tuple": tuple, "set": set}
 _METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_./@-]{0,63}")
+_TOKEN_NAME: Final = re.compile(
+    r"(?i)(.*[_-])?((access|auth|bearer|id|oauth|refresh|session)[_-]?token|(api|secret)[_-]?key"
+    r"|secret[_-]?access[_-]?key|authorization|password|jwt)|((api|fetch|get)_?)?token|log_?in"
+)
+"""Matches the name of a step or a key that means a credential. A `page_token` is only a cursor."""
+_RANDOM_TEXT: Final = re.compile(
+    r"(?i)(?:bearer |basic )?(?!0x|\w+://)(?=\S*\d)(?=\S*[a-z])\S{16,}"
+)
 
 Entry = dict[str, Any]
 """Describes one value in the manifest. It has a `type`, and a `value`, a `file` or `items`."""
@@ -38,6 +46,7 @@ class UnstorableError(TypeError):
 
 def save(value: object, name: str, folder: Path) -> dict[str, float]:
     """Store a step's value in its folder, and return the numbers in it that are metrics."""
+    _refuse_credentials(value, name)
     folder = folder.resolve()
     (folder / MANIFEST).parent.mkdir(exist_ok=True)
     entry = _Writer(folder).describe(value, name, is_whole=True)
@@ -60,6 +69,19 @@ def save(value: object, name: str, folder: Path) -> dict[str, float]:
                 f"{key!r} is not a metric, because it has no name of its own in ASCII\n"
             )
     return metrics
+
+
+def _refuse_credentials(value: object, name: str) -> None:
+    """Raise `UnstorableError` for a login's token, which every reader of results would see."""
+    if isinstance(value, dict):
+        for key, item in value.items():
+            if isinstance(item, str | dict):
+                _refuse_credentials(item, str(key))
+    elif isinstance(value, str) and _RANDOM_TEXT.fullmatch(value) and _TOKEN_NAME.fullmatch(name):
+        raise UnstorableError(
+            f"{name} looks like a credential, which would be stored as a readable result. Log in "
+            "within each step that needs it, or rename it if it is not confidential"
+        )
 
 
 def _metric_name(key: str) -> str:

@@ -156,3 +156,36 @@ class Split(NamedTuple):
 def test_a_value_that_would_change_is_refused(value, reason, tmp_path):
     with pytest.raises(UnstorableError, match=reason):
         save(value, "step", tmp_path)
+
+
+RANDOM = "ya29.x9Kq2LmP7vRt4Wz1"
+
+
+@pytest.mark.parametrize(
+    ("step", "value"),
+    [
+        ("session", {"token": RANDOM, "expires_in": 3600}),
+        ("session", {"headers": {"Authorization": f"Bearer {RANDOM}"}}),
+        ("session", {"Credentials": {"SessionToken": RANDOM}}),
+        ("login", RANDOM),
+        ("get_access_token", RANDOM),
+    ],
+)
+def test_the_token_of_a_login_is_not_stored(step, value, tmp_path):
+    with pytest.raises(UnstorableError, match="looks like a credential"):
+        save(value, step, tmp_path)
+    assert not [*tmp_path.iterdir()]
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        {"next_page_token": RANDOM},
+        {"token": "internationalization"},
+        {"token": "0xa0b86991c6218b36c1d19d4a2e9eb0ce3606eb48"},
+        {"password": 31, "id": RANDOM},
+    ],
+)
+def test_data_that_resembles_a_token_is_stored(value, tmp_path):
+    save(value, "step", tmp_path)
+    assert load(tmp_path) == value
