@@ -14,6 +14,7 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
+from engine.model.credentials.recognition import generated_words
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
@@ -23,7 +24,7 @@ from engine.model.runs.attempt_trace import with_replaced_error
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
-from engine.model.runs.redaction_marks import marked
+from engine.model.runs.redaction_marks import as_redacted
 from engine.model.runs.report import NO_REPORT
 from engine.model.runs.sealed import Masked
 from engine.model.workflows.step_output import (
@@ -122,17 +123,18 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
     stored, found = output, list[str]()
     if is_success:
         stored, found = stored_output(view, workflow, step, output, run.part.item, texts)
-    elif result.error.startswith(FALSE_CONDITION) and paths_below(
-        view.sensitive_paths(workflow), "steps", step
-    ):
-        result = _without_condition_values(request, result)
+    elif paths_below(view.sensitive_paths(workflow), "steps", step):
+        if result.error.startswith(FALSE_CONDITION):
+            result = _without_condition_values(request, result)
+        # A login may print its token before it fails, and only a success shows where that is.
+        found = generated_words(result.response)
     if graph.reads_named_outputs:
         named = masked_outputs(view, workflow, step, named)
         found += [text for value in named.values() for text in concealed_texts(*value)]
         result = _with_shown_outputs(result, named)
         whole = stored if step in graph.read_whole else None
         stored = bundled(named, whole, view.sealer(workflow.id))
-    if stored == output and not texts:
+    if stored == output and not (texts or found):
         return result
     result = redact_result(result, (*texts, *found[:SEARCHED_MAX]))
     response = HIDDEN if len(found) > SEARCHED_MAX else result.response
@@ -161,7 +163,7 @@ def _named_outputs(result: AttemptResult, sent: tuple[str, ...]) -> dict[str, Ma
     values, report = {}, result.report or NO_REPORT
     for name, text in report.outputs.items():
         if name in report.redacted_outputs:
-            part = marked(redact_data(text, sent))
+            part = as_redacted(redact_data(text, sent))
             values[name] = Masked(part, part)
         else:
             value = typed_output(text)
@@ -182,11 +184,11 @@ async def reported_result(
     request: Request,
     result: AttemptResult,
     logs: LogStore | None = None,
-    secrets: tuple[str, ...] = (),
+    secrets: tuple[str, ...] | None = (),
 ) -> AttemptResult:
     """Check and redact a result that a worker or a target has reported through the API.
 
-    `secrets` are those that have already been redacted in it.
+    `secrets` are those that have already been redacted in it, or None if they cannot be read.
     """
     if request.checks_response or result.may_have_error_lines:
         from engine.dispatch.response_check import checked_result  # few jobs need it

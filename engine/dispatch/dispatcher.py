@@ -50,7 +50,8 @@ class Request(Record, frozen=True, kw_only=True):
         own: option values that are overridden for this attempt only.
         secrets: the values of all secrets that the job refers to, by `namespace/name`.
         neighbor_secrets: the names of the secrets that a workflow's other commands may have left on
-            this step's machine. They are added to `secrets` only to be redacted.
+            this step's machine. They are added to `secrets` only to be redacted. One whose fetch
+            fails is removed from this set, so that the attempt does not wait for it again.
         sensitive: the run's own sensitive values. Unlike secrets, they stay in a step's output.
         returns_credential: whether a later step uses this one's output as a credential.
         is_sampled: whether the trace is sampled, which is passed on to the target.

@@ -16,10 +16,14 @@ from engine.dispatch.hooks import DispatchHooks
 from engine.dispatch.new_errors import with_new_errors
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.response_metrics import with_job_metrics
-from engine.dispatch.secrets.redactor import redact_result
-from engine.dispatch.secrets.stand_ins import asks_for_asterisks, response_with, stand_ins
+from engine.dispatch.secrets.redaction_effects import (
+    ConditionInput,
+    has_redaction,
+    possible_originals,
+    secrets_to_try,
+)
+from engine.dispatch.secrets.redactor import redact_result, with_asterisks_marked
 from engine.logs.store import LogStore
-from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import JobSpec
 from engine.model.jobs.success_condition import FALSE_CONDITION, condition_error
 from engine.model.runs.attempt_trace import with_final_error
@@ -28,9 +32,12 @@ from engine.model.runs.report import NO_REPORT
 from engine.model.workflows.step_output import unavailable
 
 THREADS: Final = 4
-_IN_DOUBT: Final = (
+_DEPENDS_ON_SECRET: Final = (
     "the success condition depends on a secret that is redacted in the response; use a plain "
     "variable for that value if it is not confidential"
+)
+_SECRETS_UNAVAILABLE: Final = (
+    "the response has a redacted secret, and could not be checked because that is unavailable"
 )
 _NOT_CAPTURED: Final = WholeResponse(output=unavailable("was not provided by the protocol"))
 
@@ -39,15 +46,18 @@ def checked_result(
     request: Request,
     result: AttemptResult,
     logs: LogStore | None = None,
-    secrets: tuple[str, ...] = (),
+    secrets: tuple[str, ...] | None = (),
 ) -> AttemptResult:
     """Apply the job's metrics and success condition, and drop the whole response. May be slow.
 
-    `secrets` are those that have been redacted in the result.
+    `secrets` are those that have been redacted in the result, or None if they cannot be read now.
     """
-    redacted = stand_ins((*secrets, *request.sensitive))
     spec, whole = request.job.spec, result.whole or _NOT_CAPTURED
     result = structs.replace(result, whole=UNSET)
+    is_success = result.outcome is AttemptOutcome.SUCCESS
+    if secrets is None and is_success and has_redaction(whole, result.report or NO_REPORT):
+        return structs.replace(_failed(result, _SECRETS_UNAVAILABLE), is_definite=True)
+    redacted = secrets_to_try((*(secrets or ()), *request.sensitive))
     if logs:
         with contained("job", request.job.id):
             result = with_new_errors(request.job.id, result, logs)
@@ -71,18 +81,31 @@ def checked_result(
 def _condition_error(
     spec: JobSpec, result: AttemptResult, whole: WholeResponse, redacted: list[str]
 ) -> str:
-    """Return why a result does not meet its condition, or why redaction leaves that in doubt."""
-    report = result.report or NO_REPORT
-    reason = condition_error(spec, result.status_code, whole, report)
-    for secret in () if asks_for_asterisks(spec.success_condition) else redacted:
-        outputs = {name: text.replace(HIDDEN, secret) for name, text in report.outputs.items()}
-        restored = response_with(secret, whole), structs.replace(report, outputs=outputs)
-        if restored == (whole, report):  # nothing was redacted
-            break
-        other = condition_error(spec, result.status_code, *restored)
+    """Return why a result does not meet its condition, or that a redaction has decided it."""
+
+    def error_for(given: ConditionInput) -> str:
+        variant = structs.replace(spec, success_condition=given.condition)
+        return condition_error(variant, result.status_code, given.whole, given.report)
+
+    received = ConditionInput(spec.success_condition, whole, result.report or NO_REPORT)
+    reason = error_for(received)
+    for other in map(error_for, possible_originals(received, redacted)):
         if (reason and not other) or (not reason and other.startswith(FALSE_CONDITION)):
-            return _IN_DOUBT
+            return _DEPENDS_ON_SECRET
     return reason
+
+
+def _as_derived(judged: AttemptResult, given: AttemptResult) -> AttemptResult:
+    """Keep track of redacted secrets in a response that a plugin has rewritten."""
+    if not (given.whole and judged.whole) or judged.whole is given.whole:
+        return judged
+    if not has_redaction(given.whole, NO_REPORT):
+        return judged
+    return structs.replace(
+        judged,
+        whole=structs.replace(judged.whole, is_redacted=True),
+        output=judged.output and with_asterisks_marked(judged.output),
+    )
 
 
 def _failed(result: AttemptResult, reason: str) -> AttemptResult:
@@ -143,7 +166,9 @@ class ResponseChecker:
                 # Plugins do not see the step's output, in which later steps need sensitive values.
                 outputs = redact_result(result, secrets).report
                 redacted = structs.replace(redacted, output=result.output, report=outputs)
-                self._hooks.judge(request, redacted, finish)
+                self._hooks.judge(
+                    request, redacted, lambda judged: finish(_as_derived(judged, redacted))
+                )
             except Exception as error:
                 report_item_failure("job", request.job.id, error)
                 reason = f"the response could not be checked: {describe_error(error)}"

@@ -7,14 +7,13 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import chain
 from typing import Final
 
 from msgspec import UNSET, structs
 
 from engine.core.numbers import plain_number
 from engine.dispatch.response_capture import LOG_PROTOCOLS
-from engine.dispatch.secrets.stand_ins import asks_for_asterisks, response_with
+from engine.dispatch.secrets.redaction_effects import has_redaction, response_with
 from engine.logs.store import LogId, LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError
@@ -28,7 +27,7 @@ SEARCHED_BYTES_MAX: Final = 64 << 20
 """How much of the end of a log is searched. The attempt's timeout runs meanwhile."""
 LINE_CHARS_MAX: Final = 10_000
 """In a longer line, the first match counts, because finding all can take quadratic time."""
-_IN_DOUBT: Final = (
+_DEPENDS_ON_SECRET: Final = (
     "it depends on a secret that is redacted; use a plain variable for that value if it is not "
     "confidential"
 )
@@ -48,25 +47,23 @@ def with_job_metrics(
     """
     texts = partial(_searched_texts, spec, result, whole, logs)
     found, problems = _metric_values(spec, result.status_code, whole, texts())
-    in_doubt = set[str]()
-    if redacted and any(HIDDEN in text for text in chain(whole.headers.values(), texts())):
+    before, changed = result.report or NO_REPORT, set[str]()
+    # A log does not record whether its asterisks are its own.
+    if redacted and (has_redaction(whole, before) or any(HIDDEN in text for text in texts())):
         for secret in redacted:
             restored = (text.replace(HIDDEN, secret) for text in texts())
             other, _ = _metric_values(
                 spec, result.status_code, response_with(secret, whole), restored
             )
-            in_doubt.update(name for name, value in other.items() if value != found.get(name))
-    for metric in spec.metrics:
-        if asks_for_asterisks(metric.pattern or metric.expression):
-            in_doubt.discard(metric.name)
-        elif metric.name in in_doubt:
-            found.pop(metric.name, None)
-            problems[metric.name] = _IN_DOUBT
-    before, missing = result.report or NO_REPORT, sorted(problems.keys() - found.keys())
+            changed.update(name for name, value in other.items() if value != found.get(name))
+    for name in changed:
+        found.pop(name, None)
+        problems[name] = _DEPENDS_ON_SECRET
+    missing = sorted(problems.keys() - found.keys())
     warnings = (f"the metric {name!r} is missing: {problems[name]}" for name in missing)
     report = before.with_metrics(found.items()).with_warnings(*warnings)
-    if in_doubt:
-        hidden = ((name, HIDDEN, name) for name in sorted(in_doubt))
+    if changed:
+        hidden = ((name, HIDDEN, name) for name in sorted(changed))
         report = report.with_values(hidden).as_redaction_of(report)
     if result.outcome is not AttemptOutcome.SUCCESS:
         report = structs.replace(report, warnings=before.warnings)

@@ -13,7 +13,7 @@ from engine.model.expressions.errors import ExpressionError, RedactedValue
 from engine.model.expressions.expression import Work, as_text
 from engine.model.jobs.job import Job
 from engine.model.runs.masking import Path, is_credential_name, paths_below
-from engine.model.runs.redaction_marks import marked, without_marks
+from engine.model.runs.redaction_marks import as_redacted, without_marks
 from engine.model.runs.report import NO_REPORT, TEXT_MARK
 from engine.model.runs.sealed import Masked, Sealer
 from engine.model.workflows.step_output import Bundle
@@ -54,7 +54,7 @@ def run_outputs(view: View, progress: Progress) -> RunOutputs:
                 value = workflow_variables(view, progress).resolve(written)
         except RedactedValue as error:  # a parent that tests for it must not take it for absent
             warnings.append(f"the output {name!r} cannot be read: {error}")
-            value = Masked(marked(HIDDEN), marked(HIDDEN))
+            value = Masked(as_redacted(HIDDEN), as_redacted(HIDDEN))
         except (ExpressionError, InvalidDocument) as error:
             warnings.append(f"the output {name!r} is missing: {error}")
             continue

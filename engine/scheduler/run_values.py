@@ -20,7 +20,7 @@ from engine.model.jobs.coverage import dates_of_run
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, Trigger
 from engine.model.runs.masking import paths_below, redacted_value
-from engine.model.runs.redaction_marks import marked
+from engine.model.runs.redaction_marks import as_redacted
 from engine.model.runs.sealed import SEALED, Masked, shown_value
 from engine.model.workflows.workflow import graph_of
 from engine.scheduler.step_values import StepValues
@@ -70,11 +70,14 @@ def variables_of(
 
 
 def _upstream_values(job: Job, context: RunContext) -> dict[str, Any]:
-    """Return the value of `run.upstream`. A redacted output is marked, so reading it fails."""
+    """Return the value of `run.upstream`. A redacted output is marked, so reading it fails.
+
+    The stored work of earlier releases shows a redaction only by its asterisks.
+    """
     return {
         name.removeprefix(f"{job.namespace}/"): {
             "outputs": {
-                key: marked(text) if HIDDEN in text else text for key, text in outputs.items()
+                key: as_redacted(text) if HIDDEN in text else text for key, text in outputs.items()
             }
         }
         for name, outputs in context.upstream.items()

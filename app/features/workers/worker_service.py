@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
@@ -33,7 +33,7 @@ from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import ExecutionId
 from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, order_of
-from engine.dispatch.dispatcher import Unsendable
+from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.outbox import Batches, encoded_size_max
 from engine.dispatch.protocols.command import ClusterFiles, result_of_run, with_files
 from engine.dispatch.response_capture import with_capture
@@ -380,13 +380,18 @@ class WorkerService:
         if ran.has_content and (files := self._files()):
             ran = await files.publish(order, ran)
         result = result_of_run(request, order, order.command, ran, started_us, took_us)
-        secrets = tuple[str, ...]()
-        if request.checks_response and job.spec.secrets:
-            with suppress(ChronosError):  # refusing the report would lose the result of the work
-                secrets = await await_secrets(
-                    lambda: with_server(request, self._open_secret, no_connections)[1]
-                )
+        needs_secrets = request.checks_response and job.spec.secrets
+        secrets = await self._secrets_of(request) if needs_secrets else ()
         return await reported_result(self._view, request, result, self._logs, secrets)
+
+    async def _secrets_of(self, request: Request) -> tuple[str, ...] | None:
+        """Return the secrets that a worker has redacted, or None if they are unavailable."""
+        try:
+            return await await_secrets(
+                lambda: with_server(request, self._open_secret, no_connections)[1]
+            )
+        except ChronosError:  # refusing the report would lose the result of the work
+            return None
 
     async def dismiss(self, name: str, session: str, actor: str) -> None:
         """Remove a worker that is shutting down, so that its remaining attempts are retried.

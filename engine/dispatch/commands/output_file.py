@@ -9,7 +9,7 @@ from typing import Final
 
 from engine.core import limits
 from engine.dispatch.commands.launch import Account, temporary_folder
-from engine.dispatch.secrets.redactor import distinctive, redact_data, redact_report
+from engine.dispatch.secrets.redactor import redact_data, redact_report, unmistakable_secrets
 from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE, AttemptReport
 
 READ_BYTES: Final = 2 * limits.OUTPUT_FILE.maximum
@@ -102,5 +102,5 @@ def with_output_file(report: AttemptReport, data: bytes, secrets: tuple[str, ...
     if not secrets:
         return original
     # A secret can span lines, or the `=` of one, so the whole text is searched first.
-    report = report.with_output_file(redact_data(text, distinctive(secrets)))
+    report = report.with_output_file(redact_data(text, unmistakable_secrets(secrets)))
     return redact_report(report.as_redaction_of(original), secrets)

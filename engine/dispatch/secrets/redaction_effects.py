@@ -1,32 +1,48 @@
-"""Puts a secret back in place of `***`, to find the results that depend on its redaction.
+"""Finds the conditions and metrics whose result a redaction has changed.
 
-Conditions and metrics read a response that is already redacted, often on another machine. Which
-secret each `***` stands for is not known, so these responses only show that a result is in doubt.
+They never read a secret: a worker redacts before it stores its result, and an expression could
+transform a secret so that no later redaction finds it. Which secret each `***` replaced is not
+recorded, so they are evaluated again with each secret in that place, and the results are compared.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
 
+from msgspec import structs
+
+from engine.dispatch.secrets.redactor import redact_data
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.success_condition import STRING_LITERAL
 from engine.model.runs.execution import WholeResponse
+from engine.model.runs.redaction_marks import REDACTED
+from engine.model.runs.report import AttemptReport
 from engine.model.workflows.step_output import output_text, text_output
 
 TRIED_MAX: Final = 20
-_WORD: Final = re.compile(r"""[^\s"\\]{4,200}""")
-_ASKS_FOR_ASTERISKS: Final = re.compile(r"\*\*\*|\\\*|\[\*\]")
+_ONE_LINE: Final = re.compile(r".{4,200}")
+_ASTERISKS: Final = re.compile(r"\*\*\*|(?:\\+\*|\[\*\]){3}")
+"""Matches three asterisks in an expression, also as a regular expression writes them."""
 
 
-def stand_ins(secrets: Iterable[str]) -> list[str]:
+class ConditionInput(NamedTuple):
+    """A success condition, and what it reads."""
+
+    condition: str
+    whole: WholeResponse
+    report: AttemptReport
+
+
+def secrets_to_try(secrets: Iterable[str]) -> list[str]:
     """Return the secrets that a condition or a pattern could match: no documents or key files."""
-    return [*dict.fromkeys(filter(_WORD.fullmatch, map(str.strip, secrets)))][:TRIED_MAX]
+    return [*dict.fromkeys(filter(_ONE_LINE.fullmatch, map(str.strip, secrets)))][:TRIED_MAX]
 
 
-def asks_for_asterisks(expression: str) -> bool:
-    """Return whether a condition or a pattern is about a response's own asterisks."""
-    return _ASKS_FOR_ASTERISKS.search(expression) is not None
+def has_redaction(whole: WholeResponse, report: AttemptReport) -> bool:
+    """Return whether a secret was replaced in anything that a condition reads."""
+    return whole.is_redacted or REDACTED in whole.output or bool(report.redacted_outputs)
 
 
 def response_with(secret: str, whole: WholeResponse) -> WholeResponse:
@@ -37,3 +53,24 @@ def response_with(secret: str, whole: WholeResponse) -> WholeResponse:
         body=whole.body.replace(HIDDEN, secret),
         output=text_output(output.replace(HIDDEN, secret)) if HIDDEN in output else whole.output,
     )
+
+
+def possible_originals(redacted: ConditionInput, secrets: list[str]) -> Iterator[ConditionInput]:
+    """Yield inputs with which a condition has the result that it may have had before redaction."""
+    condition, whole, report = redacted
+    if not has_redaction(whole, report):
+        return
+    for secret in secrets:
+        outputs = {
+            name: report.outputs[name].replace(HIDDEN, secret) for name in report.redacted_outputs
+        }
+        # A response's own asterisks are replaced too, so the condition must look for the same.
+        yield ConditionInput(
+            secret.join(_ASTERISKS.split(condition)),
+            response_with(secret, whole),
+            structs.replace(report, outputs=report.outputs | outputs),
+        )
+    # A phrase with several secrets, such as `schema.table`, matches once it is redacted too.
+    without_secrets = STRING_LITERAL.sub(lambda text: redact_data(text[0], (*secrets,)), condition)
+    if without_secrets != condition:
+        yield redacted._replace(condition=without_secrets)

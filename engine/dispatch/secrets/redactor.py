@@ -20,7 +20,7 @@ from msgspec import structs
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.hidden_commands import may_be_ordinary_data
 from engine.model.runs.execution import AttemptResult, WholeResponse
-from engine.model.runs.redaction_marks import with_marks
+from engine.model.runs.redaction_marks import with_changes_marked
 from engine.model.runs.report import AttemptReport
 from engine.model.validation.texts import convert_texts
 from engine.model.workflows.step_output import NestedTooDeeply, parse_output, value_output
@@ -61,11 +61,19 @@ def redact_data(text: str, secrets: tuple[str, ...]) -> str:
 
 def redact_output(output: str, secrets: tuple[str, ...]) -> str:
     """Redact a step's encoded output, and mark the changed parts, which no step may read."""
-    redacted = redact_data(output, with_inner_passwords(secrets))
-    if redacted == output:
-        return output
+    return _marked_output(output, redact_data(output, with_inner_passwords(secrets)))
+
+
+def with_asterisks_marked(output: str) -> str:
+    """Mark each part with `***` in an output that was computed from a redacted response."""
+    return _marked_output(output.replace(HIDDEN, "?"), output)
+
+
+def _marked_output(original: str, redacted: str) -> str:
+    if redacted == original:
+        return original
     try:
-        return value_output(with_marks(parse_output(output), parse_output(redacted)))
+        return value_output(with_changes_marked(parse_output(original), parse_output(redacted)))
     except NestedTooDeeply:  # no step can read it
         return redacted
 
@@ -77,10 +85,12 @@ def with_inner_passwords(secrets: tuple[str, ...]) -> tuple[str, ...]:
         return ()
     from engine.dispatch.secrets.secret_matcher import passwords_in  # most nodes never need it
 
-    return *secrets, *distinctive(word for secret in secrets for word in passwords_in(secret))
+    return *secrets, *unmistakable_secrets(
+        word for secret in secrets for word in passwords_in(secret)
+    )
 
 
-def distinctive(secrets: Iterable[str]) -> tuple[str, ...]:
+def unmistakable_secrets(secrets: Iterable[str]) -> tuple[str, ...]:
     """Return the secrets that cannot be a name or a number in a job's data."""
     return tuple(filterfalse(may_be_ordinary_data, secrets))
 
@@ -119,7 +129,7 @@ def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptRes
 
 def redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptReport:
     """Redact a report. An output keeps its name if only an ordinary word in it is a secret."""
-    in_names, in_values = distinctive(secrets), with_inner_passwords(secrets)
+    in_names, in_values = unmistakable_secrets(secrets), with_inner_passwords(secrets)
     outputs = {
         redact_data(name, in_names): redact_data(text, in_values)
         for name, text in report.outputs.items()
@@ -135,10 +145,13 @@ def redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptRep
 
 
 def _redact_whole(whole: WholeResponse, secrets: tuple[str, ...]) -> WholeResponse:
+    headers = {name: redact_data(value, secrets) for name, value in whole.headers.items()}
+    body = redact_data(whole.body, secrets)
     return WholeResponse(
-        headers={name: redact_data(value, secrets) for name, value in whole.headers.items()},
-        body=redact_data(whole.body, secrets),
+        headers=headers,
+        body=body,
         output=redact_output(whole.output, secrets),
+        is_redacted=whole.is_redacted or (headers, body) != (whole.headers, whole.body),
     )
 
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO, Final
 
-from engine.dispatch.secrets.redactor import distinctive
+from engine.dispatch.secrets.redactor import unmistakable_secrets
 from engine.dispatch.secrets.secret_matcher import passwords_in
 
 BYTES_MAX: Final = 1 << 20
@@ -32,7 +32,7 @@ def has_only_secrets(file: IO[bytes], secrets: Sequence[str]) -> bool:
     if file.read(1):
         return False
     values = {each.strip() for secret in secrets for each in (secret, *passwords_in(secret))}
-    for value in sorted(distinctive(filter(None, values)), key=len, reverse=True):
+    for value in sorted(unmistakable_secrets(filter(None, values)), key=len, reverse=True):
         with suppress(ValueError, RecursionError):  # a program may format a JSON secret anew
             if json.loads(text) == json.loads(value):
                 return True

@@ -39,6 +39,7 @@ _NO_SECRET: Final = re.compile(
 )
 """Matches switches, file paths, and the placeholders of shells and templates."""
 _TOKEN: Final = re.compile(r"[\w+=%-]+")
+_LONG_WORD: Final = re.compile(r"[\w+/.~%-]{12,}")
 _RUN: Final = re.compile(r"[A-Za-z0-9]{8,}")
 _VARIABLE: Final = re.compile(r"\$[A-Z]+")
 _BASE64: Final = re.compile(r"(?=.*[A-Z])(?=.*[a-z])[A-Za-z0-9+/]{22,}={0,2}")
@@ -95,6 +96,16 @@ def looks_generated(value: str) -> bool:
             return True
     runs = _RUN.findall(value) if _TOKEN.fullmatch(value) else []
     return any(not run.isalpha() and not run.isdigit() for run in runs)
+
+
+def generated_words(text: str) -> list[str]:
+    """Return the words of a text that could be tokens.
+
+    >>> generated_words('{"token": "eyJhbGci.x9Kq2LmP7vRt4Wz1"} failed at 2026-01-05T10:00')
+    ['eyJhbGci.x9Kq2LmP7vRt4Wz1']
+    """
+    words = dict.fromkeys(_LONG_WORD.findall(text))
+    return [word for word in words if any(map(looks_generated, (word, *re.split("[./~]", word))))]
 
 
 def member_name(parent: str, name: str) -> str:

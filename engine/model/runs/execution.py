@@ -347,11 +347,13 @@ class WholeResponse(Record, frozen=True, kw_only=True):
         body: the decompressed and decoded text.
         output: an encoded step output, if that is not simply the body: standard output, SQL rows,
             or the marker for a response that could not be captured.
+        is_redacted: whether a secret was replaced in the headers or the body.
     """
 
     headers: dict[str, str] = field(default_factory=dict)
     body: str = ""
     output: str = ""
+    is_redacted: bool = False
 
 
 class AttemptResult(Record, frozen=True, kw_only=True):

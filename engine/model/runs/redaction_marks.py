@@ -12,7 +12,7 @@ from typing import Any, Final
 REDACTED: Final = "$chronos.redacted"
 
 
-def marked(shown: Any) -> dict[str, Any]:
+def as_redacted(shown: Any) -> dict[str, Any]:
     """Return the stored form of a part that had a secret, given what is left of it."""
     return {REDACTED: shown}
 
@@ -21,28 +21,28 @@ def is_marked(value: Any) -> bool:
     return type(value) is dict and REDACTED in value
 
 
-def with_marks(value: Any, shown: Any) -> Any:
+def with_changes_marked(value: Any, shown: Any) -> Any:
     """Return the redacted copy of a value, with a mark on each of the smallest parts that differ.
 
-    >>> with_marks({"rows": 3, "path": "s3://b/1"}, {"rows": 3, "path": "s3://***/1"})
+    >>> with_changes_marked({"rows": 3, "path": "s3://b/1"}, {"rows": 3, "path": "s3://***/1"})
     {'rows': 3, 'path': {'$chronos.redacted': 's3://***/1'}}
     """
     if value == shown:
         return shown
     if isinstance(value, dict) and isinstance(shown, dict):
         if is_marked(value) and len(shown) == 1:  # it is being redacted again
-            return marked(*shown.values())
+            return as_redacted(*shown.values())
         if value.keys() == shown.keys():
-            return {key: with_marks(part, shown[key]) for key, part in value.items()}
+            return {key: with_changes_marked(part, shown[key]) for key, part in value.items()}
     if isinstance(value, list) and isinstance(shown, list) and len(value) == len(shown):
-        return [*map(with_marks, value, shown, strict=True)]
-    return marked(shown)
+        return [*map(with_changes_marked, value, shown, strict=True)]
+    return as_redacted(shown)
 
 
 def marked_paths(value: Any, path: str = "") -> Iterator[str]:
     """Yield the paths of a value's marked parts.
 
-    >>> [*marked_paths({"rows": [{"link": marked("***")}]})]
+    >>> [*marked_paths({"rows": [{"link": as_redacted("***")}]})]
     ['.rows[0].link']
     """
     if is_marked(value):

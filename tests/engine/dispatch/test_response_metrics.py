@@ -1,17 +1,28 @@
 """Tests for the metrics that a job takes from a response, and for conditions that read them."""
 
-import pytest
+import json
+from contextlib import closing
+from queue import SimpleQueue
+from types import SimpleNamespace
 
+import pytest
+from msgspec import structs
+
+from app.features.plugins.payloads import ResponseVerdict, with_answer
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument
-from engine.dispatch.dispatcher import Request
-from engine.dispatch.response_check import checked_result
+from engine.dispatch.dispatcher import Request, WorkerLimits
+from engine.dispatch.hooks import NoHooks
+from engine.dispatch.response_check import ResponseChecker, checked_result
+from engine.dispatch.secrets.redactor import redact_result
 from engine.logs.frames import END, Stream, encode_text
 from engine.logs.store import LogId, LogStore
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import unsaved_job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
+from engine.model.runs.redaction_marks import marked_paths
 from engine.model.runs.report import NO_REPORT, AttemptReport, LogSummary
+from engine.model.workflows.step_output import parse_output
 
 COMMAND = {"type": "command", "command": {"run": "true"}}
 FILES = {"n": {"pattern": r"files: (\S+)"}}
@@ -21,7 +32,7 @@ def spec(**fields):
     return parse_job({"name": "a", "schedule": "@daily", "dispatch": COMMAND} | fields)[0]
 
 
-def checked(body, report=NO_REPORT, logs=None, outcome="success", secrets=(), **fields):
+def attempt(body, report=NO_REPORT, outcome="success", **fields):
     result = AttemptResult(
         execution_id="exe_01",
         attempt=1,
@@ -31,8 +42,12 @@ def checked(body, report=NO_REPORT, logs=None, outcome="success", secrets=(), **
         whole=WholeResponse(body=body),
         report=report,
     )
-    request = Request(execution=None, job=unsaved_job(spec(**fields), enabled=True))
-    return checked_result(request, result, logs, secrets)
+    return Request(execution=None, job=unsaved_job(spec(**fields), enabled=True)), result
+
+
+def checked(body, report=NO_REPORT, logs=None, secrets=(), **fields):
+    request, result = attempt(body, report, **fields)
+    return checked_result(request, redact_result(result, secrets), logs, secrets)
 
 
 @pytest.mark.parametrize(
@@ -76,17 +91,54 @@ def test_a_metric_that_depends_on_a_redacted_secret_cannot_be_read(pattern, body
 
 
 @pytest.mark.parametrize(
-    ("condition", "body", "is_in_doubt"),
+    ("condition", "body", "depends_on_secret"),
     [
-        ("!response.body.matches('ERROR in [a-z.]+')", "ERROR in ***.orders", True),
-        ("response.json.n == 2", '{"n": 2, "total": ***}', True),
-        ("response.json.n == 2", '{"n": 2, "schema": "***"}', False),
+        ("!response.body.matches('ERROR in [a-z.]+')", "ERROR in sales.orders", True),
+        ("response.json.n == 2", '{"n": 2, "total": 5432}', True),
+        ("response.json.n == 2", '{"n": 2, "schema": "sales"}', False),
+        ("!response.body.contains('Acme Inc failed')", "Acme Inc failed", True),
+        ("!response.body.contains('sales:5432 is down')", "sales:5432 is down", True),
+        ("!response.body.contains('sales:5432 is down')", "sales:5432 is up", False),
+        ("!response.body.contains('*** sales failed')", "*** sales failed", True),
+        ("!response.body.contains('sales failed')", "*** failed", False),
         ("response.body.contains('*** done')", "*** done", False),
+        ("response.body.contains('*** done')", "*** done in sales", False),
+        (r"response.body.matches('\\*\\*\\* done')", "*** done in sales", False),
     ],
 )
-def test_a_condition_that_depends_on_a_redacted_secret_fails(condition, body, is_in_doubt):
-    error = checked(body, secrets=("5432", "sales"), success_condition=condition).error
-    assert "depends on a secret" in error if is_in_doubt else not error
+def test_a_condition_that_depends_on_a_redacted_secret_fails(condition, body, depends_on_secret):
+    error = checked(body, secrets=("5432", "sales", "Acme Inc"), success_condition=condition).error
+    assert "depends on a secret" in error if depends_on_secret else not error
+
+
+@pytest.mark.parametrize(("body", "is_checked"), [("sales done", False), ("done", True)])
+def test_a_redacted_response_cannot_be_checked_without_its_secrets(body, is_checked):
+    request, result = attempt(body, success_condition="response.body.contains('done')")
+    error = checked_result(request, redact_result(result, ("sales",)), secrets=None).error
+    assert not error if is_checked else "could not be checked" in error
+
+
+class Rewriting(NoHooks):
+    """Wraps each response in an object, as a plugin may."""
+
+    def judges(self, request):
+        return True
+
+    def judge(self, request, result, then):
+        body = json.dumps({"rows": 3, "text": result.whole.body})
+        then(with_answer(request.job, result, ResponseVerdict(body=body), "wrap"))
+
+
+@pytest.mark.parametrize(("body", "marked"), [("s3://sales/1", [".text"]), ("***bold***", [])])
+def test_a_plugin_does_not_pass_a_redacted_secret_on_as_text(body, marked):
+    request, result = attempt(body)
+    run = SimpleNamespace(part=None, captures_output=True)
+    request = structs.replace(request, execution=run, checks_response=True)
+    results = SimpleQueue()
+    with closing(ResponseChecker(Rewriting(), WorkerLimits())) as checker:
+        checker.check(request, structs.replace(result, output=body), ("sales",), results.put)
+        output = parse_output(results.get(timeout=30).output)
+    assert ([*marked_paths(output)], output["rows"]) == (marked, 3)
 
 
 def test_a_failure_gets_no_warning_about_its_metrics():

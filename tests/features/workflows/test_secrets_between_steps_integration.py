@@ -149,6 +149,17 @@ def test_the_token_of_a_login_reaches_its_reader_and_no_log(run_steps, node, lab
     assert sorted(log.split()) == ["***", "working"]
 
 
+@on_each_machine
+def test_a_login_that_fails_shows_its_error_but_not_its_token(run_steps, node, labels):
+    steps = run_steps(
+        login=script("echo 1zW4tRv7PmL2qK9x | rev; echo no space left >&2; exit 1", labels),
+        use=script("true", API_TOKEN="${{ steps.login.output }}"),
+    )
+    run = node.request("GET", f"/api/v1/executions/{steps['login']['execution_id']}")
+    assert "no space left" in run["response"]
+    assert "x9Kq2LmP7vRt4Wz1" not in json.dumps([steps, run])
+
+
 @pytest.mark.parametrize(
     "fields",
     [
@@ -203,11 +214,13 @@ def test_a_step_redacts_the_secrets_that_others_have_left(run_steps, node, label
     assert TOKEN not in received.read_text() + json.dumps(node.executions())
 
 
-def test_a_worker_is_not_told_the_secrets_of_steps_that_it_cannot_run(run_steps, node, tmp_path):
-    profile = tmp_path / "profile"  # both workers are on this machine, which shows what each knows
+@pytest.mark.parametrize(("pool", "is_sent"), [("a", True), ("b", False)])
+def test_a_worker_gets_only_the_secrets_of_steps_that_it_could_run(run_steps, node, pool, is_sent):
+    # A worker redacts every secret that it was sent, so a harmless text shows whether it has one.
+    node.request("POST", "/api/v1/secrets", json={"name": f"probe-{pool}", "value": "pr0be-t3xt-1"})
     steps = run_steps(
-        login=script(f"echo $TOKEN > {profile}", {"pool": "a"}, TOKEN="${secret:token}"),
-        show=script(f"cat {profile}", {"pool": "b"}),
+        login=script("true", {"pool": "a"}, PROBE=f"${{secret:probe-{pool}}}"),
+        show=script("echo 1-tx3t-eb0rp | rev", {"pool": pool}),
     )
     shown = node.request("GET", f"/api/v1/executions/{steps['show']['execution_id']}")
-    assert shown["response"] == f"{TOKEN}\n"
+    assert (shown["status"], shown["response"] == "***\n") == ("success", is_sent)
