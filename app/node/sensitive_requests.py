@@ -86,7 +86,8 @@ def _returns_credential(view: View, run: Execution) -> bool:
     parent = view.execution(run.part.run) if run.part else None
     if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
         return False
-    return bool(paths_below(view.sensitive_paths(workflow), "steps", run.part.node, "output"))
+    paths = paths_below(view.sensitive_paths(workflow), "steps", run.part.node)
+    return bool(paths_below(paths, "output") or paths_below(paths, "outputs"))
 
 
 def _gates_others(view: View, run: Execution, job: Job) -> bool:
@@ -217,6 +218,8 @@ def stored_output(
     """
     paths = paths_below(view.sensitive_paths(workflow), "steps", step, "output")
     paths = paths_below(paths, item) if item >= 0 else paths
+    if '"access_token"' in output:  # the response of an OAuth login, however it is used
+        paths.add(("access_token",))
     redacted, sealer = redact_data(output, sent), view.sealer(workflow.id)
     if (not paths and redacted == output) or not sealer.is_enabled:
         return output, []

@@ -53,7 +53,7 @@ def with_job_metrics(
         for secret in redacted:
             restored = (text.replace(HIDDEN, secret) for text in texts())
             other, _ = _metric_values(
-                spec, result.status_code, response_with(secret, whole), restored
+                spec, result.status_code, response_with([secret], whole), restored
             )
             changed.update(name for name, value in other.items() if value != found.get(name))
     for name in changed:

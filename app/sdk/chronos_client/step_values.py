@@ -27,14 +27,19 @@ METRICS_MAX: Final = 50
 _SCALARS: Final = (type(None), bool, int, float, str)
 _COLLECTIONS: Final[dict[str, Callable[..., Any]]] = {"list": list, "tuple": tuple, "set": set}
 _METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_./@-]{0,63}")
-_TOKEN_NAME: Final = re.compile(
-    r"(?i)(.*[_-])?((access|auth|bearer|id|oauth|refresh|session)[_-]?token|(api|secret)[_-]?key"
-    r"|secret[_-]?access[_-]?key|authorization|password|jwt)|((api|fetch|get)_?)?token|log_?in"
+_CREDENTIAL_NAMES: Final = (
+    r"(.*[_-])?((access|auth|bearer|oauth|refresh)[_-]?token|(api|secret)[_-]?key|authorization"
+    r"|secret[_-]?access[_-]?key|password|jwt)|x-.*-token"
 )
-"""Matches the name of a step or a key that means a credential. A `page_token` is only a cursor."""
-_RANDOM_TEXT: Final = re.compile(
-    r"(?i)(?:bearer |basic )?(?!0x|\w+://)(?=\S*\d)(?=\S*[a-z])\S{16,}"
+_TOKEN_NAMES: Final = r"(?!.*(page|next|sync|continuation|cursor|resume|delta)).*token"
+_ENTRY_KEY: Final = re.compile(_CREDENTIAL_NAMES, re.IGNORECASE)
+"""In a list of records, a key such as `token` or `cart_token` usually identifies the record."""
+_KEY: Final = re.compile(f"{_CREDENTIAL_NAMES}|{_TOKEN_NAMES}", re.IGNORECASE)
+_STEP: Final = re.compile(
+    rf"{_KEY.pattern}|(.*_)?(auth|authenticate|(log|sign)_?in)", re.IGNORECASE
 )
+_RANDOM_TEXT: Final = re.compile(r"(?i)(bearer |basic )?(?!0x)(?=.*\d)(?=.*[a-z])[\w.~+/=!-]{16,}")
+_ENTRIES_CHECKED: Final = 20
 
 Entry = dict[str, Any]
 """Describes one value in the manifest. It has a `type`, and a `value`, a `file` or `items`."""
@@ -46,7 +51,7 @@ class UnstorableError(TypeError):
 
 def save(value: object, name: str, folder: Path) -> dict[str, float]:
     """Store a step's value in its folder, and return the numbers in it that are metrics."""
-    _refuse_credentials(value, name)
+    _refuse_credentials(value, name, _STEP, _KEY)
     folder = folder.resolve()
     (folder / MANIFEST).parent.mkdir(exist_ok=True)
     entry = _Writer(folder).describe(value, name, is_whole=True)
@@ -71,13 +76,21 @@ def save(value: object, name: str, folder: Path) -> dict[str, float]:
     return metrics
 
 
-def _refuse_credentials(value: object, name: str) -> None:
-    """Raise `UnstorableError` for a login's token, which every reader of results would see."""
+def _refuse_credentials(
+    value: object, name: str, names: re.Pattern[str], keys: re.Pattern[str]
+) -> None:
+    """Raise `UnstorableError` for a login's token, which every reader of results would see.
+
+    `names` matches a `name` that means a credential, and `keys` such a key of a dict in the value.
+    """
     if isinstance(value, dict):
         for key, item in value.items():
-            if isinstance(item, str | dict):
-                _refuse_credentials(item, str(key))
-    elif isinstance(value, str) and _RANDOM_TEXT.fullmatch(value) and _TOKEN_NAME.fullmatch(name):
+            if isinstance(item, str | dict | list | tuple):
+                _refuse_credentials(item, str(key), keys, keys)
+    elif isinstance(value, list | tuple):
+        for item in value[:_ENTRIES_CHECKED]:
+            _refuse_credentials(item, name, names, _ENTRY_KEY if isinstance(value, list) else keys)
+    elif isinstance(value, str) and _RANDOM_TEXT.fullmatch(value) and names.fullmatch(name):
         raise UnstorableError(
             f"{name} looks like a credential, which would be stored as a readable result. Log in "
             "within each step that needs it, or rename it if it is not confidential"

@@ -18,8 +18,10 @@ from urllib.parse import unquote
 
 from engine.dispatch.secrets.secret_matcher import (
     SECRET_MIN,
+    SHORT_NUMBER,
     SecretMatcher,
     passwords_in,
+    whole_number_pattern,
 )
 from engine.files.store import chunks_of
 from engine.files.unpacking.signatures import Unsearchable, format_of
@@ -51,6 +53,9 @@ class FileSearch:
         stripped = {text.strip() for text in (*secrets, *passwords, *map(unquote, passwords))}
         texts = {text for text in stripped if len(text) >= SECRET_MIN}
         self._forms = {form for text in texts for form in _literal_forms(text)}
+        numbers = [*filter(SHORT_NUMBER.fullmatch, texts)]
+        self._forms.difference_update(number.encode() for number in numbers)
+        self._numbers = [re.compile(whole_number_pattern(number).encode()) for number in numbers]
         self._words = [
             _longest_words(text) for text in texts if not (text.isascii() and text.isalnum())
         ]
@@ -111,6 +116,8 @@ class FileSearch:
 
     def _is_in(self, chunk: bytes) -> bool:
         if any(form in chunk for form in self._forms):
+            return True
+        if any(number.search(chunk) for number in self._numbers):
             return True
         may_be_escaped = any(all(word in chunk for word in words) for words in self._words)
         return may_be_escaped and bool(self._matcher.find_complete(chunk.decode(errors="replace")))

@@ -7,11 +7,12 @@ by their field names.
 
 from __future__ import annotations
 
+import re
 import traceback
 from collections.abc import Iterable
 from functools import lru_cache
 from itertools import filterfalse
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 import structlog
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
     from engine.model.connection import Connection
 
 log = structlog.get_logger(__name__)
+
+_BARE_VALUE: Final = re.compile(r"([:,\[]\s*)[-.0-9]{0,30}\*\*\*[.0-9]{0,30}(?=\s*[,\]}])")
 
 
 def credentials_of(server: Connection | None) -> tuple[str, ...]:
@@ -59,9 +62,21 @@ def redact_data(text: str, secrets: tuple[str, ...]) -> str:
     return _masked(text, _matcher(secrets).find_complete(text)) if secrets else text
 
 
+def _redact_document(text: str, secrets: tuple[str, ...]) -> str:
+    """Redact a text that may be JSON. A number that is a secret becomes a string, to keep it so."""
+    redacted = redact_data(text, secrets)
+    if redacted == text or (quoted := _BARE_VALUE.sub(rf'\1"{HIDDEN}"', redacted)) == redacted:
+        return redacted
+    try:
+        msgspec.json.decode(quoted)
+    except msgspec.DecodeError, RecursionError:
+        return redacted
+    return quoted
+
+
 def redact_output(output: str, secrets: tuple[str, ...]) -> str:
     """Redact a step's encoded output, and mark the changed parts, which no step may read."""
-    return _marked_output(output, redact_data(output, with_inner_passwords(secrets)))
+    return _marked_output(output, _redact_document(output, with_inner_passwords(secrets)))
 
 
 def with_asterisks_marked(output: str) -> str:
@@ -146,7 +161,7 @@ def redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptRep
 
 def _redact_whole(whole: WholeResponse, secrets: tuple[str, ...]) -> WholeResponse:
     headers = {name: redact_data(value, secrets) for name, value in whole.headers.items()}
-    body = redact_data(whole.body, secrets)
+    body = _redact_document(whole.body, secrets)
     return WholeResponse(
         headers=headers,
         body=body,

@@ -55,6 +55,8 @@ _BASE64: Final = re.compile(r"[A-Za-z0-9+/=\s]{32,}")
 _WEB_URL: Final = re.compile(r"https?://(?:([^\s/@:]*)@)?[^\s/?]*(\S*)", re.IGNORECASE)
 _HEXADECIMAL: Final = re.compile(r"(?=.*[a-f])[0-9a-f-]+", re.IGNORECASE)
 _WORD_BOUNDARY: Final = re.compile(r"[a-z](?=[A-Z0-9])|[A-Z](?=[0-9])|[0-9](?=[A-Za-z])")
+SHORT_NUMBER: Final = re.compile(r"[0-9]{1,8}")
+"""Matches a secret such as a port, which also occurs in longer numbers by chance."""
 _WORD_LENGTH: Final = 5
 """Names have at most one unmarked word boundary in so many characters. Random text has two."""
 
@@ -257,9 +259,17 @@ def _blocks(form: str) -> Iterator[tuple[str, str, str]]:
         yield form[max(0, start - BLOCK) : start], form[start:end], form[end : end + BLOCK]
 
 
+def whole_number_pattern(digits: str) -> str:
+    """Return the regular expression for a number that is no part of a longer one."""
+    return rf"{digits}(?<![0-9]{digits})(?<![0-9]\.{digits})(?![0-9])"
+
+
 def _occurrences(text: str, forms: Iterable[str]) -> Iterator[Span]:
     """Yield spans that cover every occurrence of the encoded secrets, including overlaps."""
     for form in forms:
+        if SHORT_NUMBER.fullmatch(form):
+            yield from (match.span() for match in re.finditer(whole_number_pattern(form), text))
+            continue
         start = text.find(form)
         while start >= 0:
             end, following = start + len(form), text.find(form, start + 1)

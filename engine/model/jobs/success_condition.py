@@ -26,7 +26,7 @@ FALSE_CONDITION: Final = "the success condition is false: "
 RESPONSE_NAMES: Final = ("response",)
 _NAMES: Final = (*RESPONSE_NAMES, "metrics", "outputs")
 _RESPONSE_FIELDS: Final = ("status", "headers", "body", "json")
-STRING_LITERAL: Final = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*\"""")
+_STRING: Final = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*\"""")
 VALUES_SHOWN: Final = 5
 _SHORT_TEXT: Final = re.compile(r"[\w .:-]{0,40}")
 _WITHOUT_RESPONSE: Final = (
@@ -157,7 +157,7 @@ def reads_body(spec: JobSpec) -> bool:
 
 def _used_fields(text: str) -> set[str]:
     """Return the fields of `response` that an expression may read."""
-    paths = referenced_paths(STRING_LITERAL.sub("_", text), RESPONSE_NAMES)
+    paths = referenced_paths(_STRING.sub("_", text), RESPONSE_NAMES)
     return {str(name) for path in paths for name in path[1:2] or _RESPONSE_FIELDS}
 
 

@@ -9,11 +9,12 @@ from collections.abc import Callable, Collection, Iterator
 from typing import Any, Final
 
 from engine.model.credentials.literal_secrets import credential_options
+from engine.model.credentials.recognition import is_credential
 from engine.model.expressions.expression import EXPRESSION, is_path, referenced_paths
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.masking import Path, is_credential_name, paths_below
 from engine.model.runs.public_request import redacted_options
-from engine.model.validation.texts import map_texts
+from engine.model.validation.texts import map_texts, texts_in
 from engine.model.workflows.workflow import job_run_by
 
 _DEPTH_MAX: Final = 12
@@ -43,6 +44,7 @@ def sensitive_paths(
         }
         for name, written in spec.target.options.get("outputs", {}).items():
             waiting += _sources(written, ()) if is_credential_name(name) else ()
+        waiting += _outputs_named_as_credentials(nodes)
         for name, node in nodes.items():
             for path in _step_paths(spec, name, node, paths_of_job):
                 is_entry = path[0] == "item"
@@ -57,6 +59,16 @@ def sensitive_paths(
             found.add(path)
             waiting += _sources(definitions, path)
     return frozenset(found)
+
+
+def _outputs_named_as_credentials(nodes: dict[str, Any]) -> Iterator[Path]:
+    """Yield the paths such as `steps.login.output.token` that any step reads, for any purpose."""
+    for _, text in texts_in(nodes):
+        for expression in EXPRESSION.findall(text):
+            for path in _read_by(expression, ()):
+                is_field = path[0] == "steps" and len(path) > len(("steps", "name", "output"))
+                if is_field and is_credential(str(path[-1]), "any value"):
+                    yield path
 
 
 def _step_paths(

@@ -94,7 +94,9 @@ def test_a_metric_that_depends_on_a_redacted_secret_cannot_be_read(pattern, body
     ("condition", "body", "depends_on_secret"),
     [
         ("!response.body.matches('ERROR in [a-z.]+')", "ERROR in sales.orders", True),
-        ("response.json.n == 2", '{"n": 2, "total": 5432}', True),
+        ("response.json.n == 2", '{"n": 2, "port": 5432}', False),
+        ("response.json.n == 154321", '{"n": 154321, "mean": 0.5432}', False),
+        ("!response.body.matches('db:[0-9]+ failed in [a-z]+')", "db:5432 failed in sales", True),
         ("response.json.n == 2", '{"n": 2, "schema": "sales"}', False),
         ("!response.body.contains('Acme Inc failed')", "Acme Inc failed", True),
         ("!response.body.contains('sales:5432 is down')", "sales:5432 is down", True),

@@ -167,7 +167,11 @@ RANDOM = "ya29.x9Kq2LmP7vRt4Wz1"
         ("session", {"token": RANDOM, "expires_in": 3600}),
         ("session", {"headers": {"Authorization": f"Bearer {RANDOM}"}}),
         ("session", {"Credentials": {"SessionToken": RANDOM}}),
-        ("login", RANDOM),
+        ("session", {"X-Vault-Token": RANDOM}),
+        ("accounts", [{"shop": "a", "access_token": RANDOM}]),
+        ("login", (RANDOM, 3600)),
+        ("authenticate", RANDOM),
+        ("salesforce_token", RANDOM),
         ("get_access_token", RANDOM),
     ],
 )
@@ -181,6 +185,8 @@ def test_the_token_of_a_login_is_not_stored(step, value, tmp_path):
     "value",
     [
         {"next_page_token": RANDOM},
+        {"login": "dependabot-preview2"},
+        [{"id": 1, "token": RANDOM, "cart_token": RANDOM}],
         {"token": "internationalization"},
         {"token": "0xa0b86991c6218b36c1d19d4a2e9eb0ce3606eb48"},
         {"password": 31, "id": RANDOM},

@@ -73,13 +73,50 @@ def test_only_the_parts_of_an_output_without_a_secret_can_be_read(run_steps, lab
 def test_a_text_with_a_secret_has_no_fields_to_test_for(run_steps, tmp_path):
     received = tmp_path / "received"
     steps = run_steps(
-        report=script("""echo "{\\"rows\\": 2${PORT}9}" """, PORT="${secret:port}"),
+        report=script("echo rows on port $PORT", PORT="${secret:port}"),
         field=reader("steps.report.output.rows", received),
         test=reader("has(steps.report.output.rows)", received),
     )
     assert not received.exists()
     assert all("had a secret" in steps[name]["error"] for name in ("field", "test"))
-    assert steps["report"]["output"] == '{"rows": 2***9}'
+    assert steps["report"]["output"] == "rows on port ***"
+
+
+@on_each_machine
+def test_a_secret_number_leaves_other_numbers_and_fields_usable(run_steps, labels, tmp_path):
+    received = tmp_path / "received"
+    line = """echo "{\\"rows\\": 1${PORT}1, \\"port\\": $PORT}" | tee $CHRONOS_FILES/log
+        echo 0.7${PORT}1 > $CHRONOS_FILES/log"""
+    steps = run_steps(
+        report=script(line, labels, PORT="${secret:port}"),
+        rows=reader("steps.report.output.rows", received),
+        port=reader("steps.report.output.port", received),
+    )
+    assert received.read_text() == "154321\n"
+    assert "had a secret" in steps["port"]["error"]
+
+
+@on_each_machine
+@pytest.mark.parametrize(
+    ("line", "read"),
+    [
+        ('echo "got $T"; echo "token=$T" >> $CHRONOS_OUTPUT', "outputs.token"),
+        ('echo "{\\"access_token\\": \\"$T\\"}"', "output.access_token"),
+    ],
+)
+def test_a_token_is_protected_whatever_its_reader_calls_it(
+    run_steps, node, labels, line, read, tmp_path
+):
+    received = tmp_path / "received"
+    steps = run_steps(
+        login=script(f"T=$(echo n3k0t-nig0l | rev); {line}", labels),
+        use=reader(f"steps.login.{read}", received),
+    )
+    assert received.read_text() == "l0gin-t0k3n\n"
+    run_id = steps["login"]["execution_id"]
+    log = Project(tmp_path, node).ctl("run", "logs", run_id).stdout
+    run = node.request("GET", f"/api/v1/executions/{run_id}")
+    assert "l0gin-t0k3n" not in json.dumps([steps, run, log])
 
 
 def test_a_fan_out_reads_the_other_fields_of_its_entries(run_steps, tmp_path):
