@@ -432,7 +432,7 @@ def test_a_secret_s_file_is_left_out_only_if_no_other_work_would_miss_it(project
         assert ".env cannot be" in project.run(name)["error"]
 
 
-def test_a_deleted_file_of_the_code_is_listed_and_can_be_brought_back(project):
+def test_a_deleted_file_of_the_code_is_listed_and_can_be_brought_back(project, tmp_path):
     project.write({"seed.csv": "1"})
     project.apply(job("consumer", "cat seed.csv && rm seed.csv", code="."))
     project.succeed("consumer")
@@ -440,7 +440,8 @@ def test_a_deleted_file_of_the_code_is_listed_and_can_be_brought_back(project):
     failed = project.run("consumer")
     log = project.ctl("run", "logs", failed["id"]).stdout
     assert "earlier work has deleted seed.csv from the code" in log
-    assert "exit status 1" in project.try_ctl("run", "debug", failed["id"]).output
+    debugged = project.try_ctl("run", "debug", failed["id"], "--to", tmp_path / "results")
+    assert "exit status 1" in debugged.output
     project.ctl("job", "folder", "consumer", "seed.csv", "--clear", "--yes")
     assert project.succeed("consumer")["response"] == "1"
     project.write({"seed.csv": "2"})
