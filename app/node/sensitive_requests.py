@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Final
 
 import msgspec
 from msgspec import UNSET, structs
@@ -14,7 +13,7 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
-from engine.model.credentials.recognition import generated_words
+from engine.model.credentials.recognition import generated_words, is_ordinary_name
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
@@ -23,7 +22,14 @@ from engine.model.jobs.success_condition import FALSE_CONDITION
 from engine.model.runs.attempt_trace import with_replaced_error
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
-from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
+from engine.model.runs.masking import (
+    SEARCHED_MAX,
+    aligned,
+    concealed_texts,
+    paths_below,
+    redacted_value,
+    without_repeats,
+)
 from engine.model.runs.redaction_marks import as_redacted
 from engine.model.runs.report import NO_REPORT
 from engine.model.runs.sealed import Masked
@@ -36,9 +42,6 @@ from engine.model.workflows.step_output import (
 from engine.model.workflows.workflow import graph_of
 from engine.scheduler.named_outputs import bundled, masked_outputs
 from engine.state.view import View
-
-SEARCHED_MAX: Final = 200
-"""The most sensitive texts that a response is searched for, which bounds the time for that."""
 
 
 def request_to_send(view: View, run: Execution, job: Job) -> Request:
@@ -87,7 +90,9 @@ def _returns_credential(view: View, run: Execution) -> bool:
     if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
         return False
     paths = paths_below(view.sensitive_paths(workflow), "steps", run.part.node)
-    return bool(paths_below(paths, "output") or paths_below(paths, "outputs"))
+    # A path in a variable such as `S3_KEY` is hidden as a precaution, which is not worth the log.
+    outputs = paths_below(paths, "output") | paths_below(paths, "outputs")
+    return not all(path and is_ordinary_name(str(path[-1])) for path in outputs)
 
 
 def _gates_others(view: View, run: Execution, job: Job) -> bool:
@@ -230,4 +235,6 @@ def stored_output(
     masked = Masked(value, aligned(value, redacted_value(shown, paths) if paths else shown))
     if not masked.is_sensitive:
         return output, []
-    return msgspec.json.encode(sealer.seal(masked)).decode(), [*concealed_texts(*masked)]
+    found = [*concealed_texts(*masked)]
+    sealed = sealer.seal(Masked(value, without_repeats(masked.shown, found)))
+    return msgspec.json.encode(sealed).decode(), found

@@ -8,11 +8,18 @@ import msgspec
 
 from engine.core.errors import InvalidDocument
 from engine.core.numbers import near_number_problem
+from engine.model.credentials.recognition import is_token_name
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError, RedactedValue
 from engine.model.expressions.expression import Work, as_text
 from engine.model.jobs.job import Job
-from engine.model.runs.masking import Path, is_credential_name, paths_below
+from engine.model.runs.masking import (
+    Path,
+    concealed_texts,
+    is_credential_name,
+    paths_below,
+    without_repeats,
+)
 from engine.model.runs.redaction_marks import as_redacted, without_marks
 from engine.model.runs.report import NO_REPORT, TEXT_MARK
 from engine.model.runs.sealed import Masked, Sealer
@@ -33,8 +40,13 @@ def masked_outputs(
 
 
 def _masked(values: Mapping[str, Masked], paths: Collection[Path]) -> dict[str, Masked]:
+    """Hide the outputs at some paths, the other tokens beside them, and every repeat of either."""
+    if not paths:
+        return dict(values)
+    hidden = [name for name in values if paths_below(paths, name) or is_token_name(name)]
+    texts = [text for name in hidden for text in concealed_texts(values[name].value, HIDDEN)]
     return {
-        name: Masked(given.value, HIDDEN) if paths_below(paths, name) else given
+        name: Masked(given.value, HIDDEN if name in hidden else without_repeats(given.shown, texts))
         for name, given in values.items()
     }
 

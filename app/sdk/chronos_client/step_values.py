@@ -29,16 +29,16 @@ _COLLECTIONS: Final[dict[str, Callable[..., Any]]] = {"list": list, "tuple": tup
 _METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_./@-]{0,63}")
 _CREDENTIAL_NAMES: Final = (
     r"(.*[_-])?((access|auth|bearer|oauth|refresh)[_-]?token|(api|secret)[_-]?key|authorization"
-    r"|secret[_-]?access[_-]?key|password|jwt)|x-.*-token"
+    r"|secret[_-]?access[_-]?key|client[_-]?secret|password|jwt)|x-.*-token"
 )
-_TOKEN_NAMES: Final = r"(?!.*(page|next|sync|continuation|cursor|resume|delta)).*token"
+_TOKEN_NAMES: Final = r"(?!.*(pag|next|sync|contin|cursor|resume|delta|change|idempo)).*token"
 _ENTRY_KEY: Final = re.compile(_CREDENTIAL_NAMES, re.IGNORECASE)
 """In a list of records, a key such as `token` or `cart_token` usually identifies the record."""
 _KEY: Final = re.compile(f"{_CREDENTIAL_NAMES}|{_TOKEN_NAMES}", re.IGNORECASE)
 _STEP: Final = re.compile(
     rf"{_KEY.pattern}|(.*_)?(auth|authenticate|(log|sign)_?in)", re.IGNORECASE
 )
-_RANDOM_TEXT: Final = re.compile(r"(?i)(bearer |basic )?(?!0x)(?=.*\d)(?=.*[a-z])[\w.~+/=!-]{16,}")
+_RANDOM_TEXT: Final = re.compile(r"(?i)([a-z]+ )?(?!0x)(?=.*\d)(?=.*[a-z])[\w.~+/=!|-]{16,}\s*")
 _ENTRIES_CHECKED: Final = 20
 
 Entry = dict[str, Any]

@@ -80,6 +80,13 @@ def possible_originals(redacted: ConditionInput, secrets: list[str]) -> Iterator
             response_with(turns, whole),
             structs.replace(report, outputs=report.outputs | outputs),
         )
+    for number in filter(str.isdecimal, secrets):  # in JSON, the redaction has made it a string
+        body, output = (
+            text.replace(f'"{HIDDEN}"', number)
+            for text in (whole.body, output_text(whole.output)[0])
+        )
+        output = text_output(output) if REDACTED in whole.output else whole.output
+        yield redacted._replace(whole=structs.replace(whole, body=body, output=output))
 
 
 def _sequences(secrets: list[str], marks: int) -> Iterator[tuple[str, ...]]:

@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 
 log = structlog.get_logger(__name__)
 
-_BARE_VALUE: Final = re.compile(r"([:,\[]\s*)[-.0-9]{0,30}\*\*\*[.0-9]{0,30}(?=\s*[,\]}])")
+_BARE_VALUE: Final = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|-?\*\*\*')
+"""Matches a JSON string as its group, or else a redacted number."""
 
 
 def credentials_of(server: Connection | None) -> tuple[str, ...]:
@@ -65,8 +66,9 @@ def redact_data(text: str, secrets: tuple[str, ...]) -> str:
 def _redact_document(text: str, secrets: tuple[str, ...]) -> str:
     """Redact a text that may be JSON. A number that is a secret becomes a string, to keep it so."""
     redacted = redact_data(text, secrets)
-    if redacted == text or (quoted := _BARE_VALUE.sub(rf'\1"{HIDDEN}"', redacted)) == redacted:
+    if redacted == text or not text.lstrip().startswith(("{", "[")):
         return redacted
+    quoted = _BARE_VALUE.sub(lambda match: match[1] or f'"{HIDDEN}"', redacted)
     try:
         msgspec.json.decode(quoted)
     except msgspec.DecodeError, RecursionError:

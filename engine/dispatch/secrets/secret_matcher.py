@@ -260,8 +260,8 @@ def _blocks(form: str) -> Iterator[tuple[str, str, str]]:
 
 
 def whole_number_pattern(digits: str) -> str:
-    """Return the regular expression for a number that is no part of a longer one."""
-    return rf"{digits}(?<![0-9]{digits})(?<![0-9]\.{digits})(?![0-9])"
+    """Return the regular expression for a number that is no part of a longer one or of a hash."""
+    return rf"{digits}(?<![0-9a-f]{digits})(?<![0-9]\.{digits})(?![0-9a-f]|\.[0-9])"
 
 
 def _occurrences(text: str, forms: Iterable[str]) -> Iterator[Span]:

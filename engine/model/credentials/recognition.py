@@ -19,6 +19,9 @@ _CREDENTIAL: Final = re.compile(
     r"(?: (?:b|base|data|dev|new|old|plain|prod|production|staging|string|test|text|value))*$"
 )
 """Matches the words of a name that means a credential whatever its value is."""
+_LOGIN_RESULT: Final = re.compile(
+    r"((access|api|auth|bearer|id|refresh|session) ?)?token|api ?key|client ?secret|jwt|password"
+)
 _ORDINARY: Final = re.compile(
     r"(?:^key|\b(?:arn|email|endpoint|file|host|(?<!session )id|name|path|ref|region|type|uri|url"
     r"|user|username|version|algorithm|fingerprint|prefix)"
@@ -71,6 +74,23 @@ def is_credential(name: str, value: str) -> bool:
     stem = words if is_sensitive(name) else _key_stem(name)
     is_any_key = stem.endswith("key") and not _CREDENTIAL.search(stem)
     return looks_generated(value) and (not is_any_key or len(value) >= _KEY_LENGTH_MIN)
+
+
+def is_token_name(name: str) -> bool:
+    """Return whether a field's name alone shows that it has the result of a login.
+
+    >>> [is_token_name(name) for name in ("accessToken", "token", "resume_token", "tests_pass")]
+    [True, True, False, False]
+    """
+    return _LOGIN_RESULT.fullmatch(" ".join(words_of(name))) is not None
+
+
+def is_ordinary_name(name: str) -> bool:
+    """Return whether a field's name shows that it has no credential, as `path` and `s3_key` do."""
+    words = " ".join(words_of(name))
+    return bool(
+        _ORDINARY.search(words) or (words.endswith("key") and not _CREDENTIAL.search(words))
+    )
 
 
 def may_name_credential(name: str) -> bool:

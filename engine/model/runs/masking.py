@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import Any
+import re
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from typing import Any, Final
+from urllib.parse import quote
 
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
+from engine.model.validation.texts import convert_texts
 
 Path = tuple[str | int | None, ...]
 """The keys that lead to a part of a value. None stands for every key."""
+SEARCHED_MAX: Final = 200
+"""The most sensitive texts that a response is searched for, which bounds the time for that."""
+_REPEATED_MIN: Final = 4
 
 
 def is_credential_name(name: str) -> bool:
@@ -95,6 +101,20 @@ def aligned(value: Any, shown: Any) -> Any:
     if isinstance(value, list) and isinstance(shown, list) and len(value) == len(shown):
         return [*map(aligned, value, shown, strict=False)]
     return HIDDEN
+
+
+def without_repeats(shown: Any, sensitive: Sequence[str]) -> Any:
+    """Hide some sensitive texts in the parts of a value that are still shown.
+
+    >>> without_repeats({"token": "***", "link": "/files/a%2Bb1"}, ["a+b1"])
+    {'token': '***', 'link': '/files/***'}
+    """
+    texts = [text for text in sensitive[:SEARCHED_MAX] if len(text) >= _REPEATED_MIN]
+    forms = sorted({*texts, *(quote(text, safe="") for text in texts)}, key=len, reverse=True)
+    if not forms:
+        return shown
+    pattern = re.compile("|".join(map(re.escape, forms)))
+    return convert_texts(shown, lambda text: pattern.sub(HIDDEN, text))
 
 
 def concealed_texts(value: Any, shown: Any) -> Iterator[str]:

@@ -5,11 +5,14 @@ They must be known in advance, because a value is stored before the request that
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Iterator
+from itertools import islice
 from typing import Any, Final
 
+from engine.model.credentials.command_passwords import passwords_in_command
 from engine.model.credentials.literal_secrets import credential_options
-from engine.model.credentials.recognition import is_credential
+from engine.model.credentials.recognition import is_token_name
 from engine.model.expressions.expression import EXPRESSION, is_path, referenced_paths
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.masking import Path, is_credential_name, paths_below
@@ -19,6 +22,9 @@ from engine.model.workflows.workflow import job_run_by
 
 _DEPTH_MAX: Final = 12
 """Longer paths are cut, which redacts more, so that circular references come to an end."""
+_STEP_OUTPUT_DEPTH: Final = 3
+"""The length of a path such as `steps.login.output`."""
+_SAMPLE_TOKEN: Final = "x9Kq2LmP7vRt4Wz1"  # it only looks like one
 
 
 def sensitive_paths(
@@ -66,9 +72,10 @@ def _outputs_named_as_credentials(nodes: dict[str, Any]) -> Iterator[Path]:
     for _, text in texts_in(nodes):
         for expression in EXPRESSION.findall(text):
             for path in _read_by(expression, ()):
-                is_field = path[0] == "steps" and len(path) > len(("steps", "name", "output"))
-                if is_field and is_credential(str(path[-1]), "any value"):
-                    yield path
+                fields = enumerate(path) if path[0] == "steps" else ()
+                for depth, name in islice(fields, _STEP_OUTPUT_DEPTH, None):
+                    if is_token_name(str(name)):
+                        yield path[: depth + 1]
 
 
 def _step_paths(
@@ -103,6 +110,20 @@ def _credential_paths(spec: JobSpec, *, is_step: bool = False) -> Iterator[Path]
     for number, expression in expressions.items():
         if number not in visible:
             yield from _read_by(expression, ())
+    if spec.target is not None:
+        yield from _password_variables(spec.target.options)
+
+
+def _password_variables(options: dict[str, Any]) -> Iterator[Path]:
+    """Yield the paths in the variables that a command uses as a password, as in `Bearer $PAT`."""
+    run, env = options.get("run"), options.get("env")
+    if not (isinstance(run, str) and isinstance(env, dict)):
+        return
+    for name, written in env.items():
+        if name in run and (paths := [*_sources(written, ())]):
+            filled = re.sub(rf"\$(?:{name}\b|\{{{name}\}})", _SAMPLE_TOKEN, run)
+            if any(_SAMPLE_TOKEN in password.value for password in passwords_in_command(filled)):
+                yield from paths
 
 
 def _sources(written: Any, path: Path) -> Iterator[Path]:

@@ -95,6 +95,9 @@ def test_a_metric_that_depends_on_a_redacted_secret_cannot_be_read(pattern, body
     [
         ("!response.body.matches('ERROR in [a-z.]+')", "ERROR in sales.orders", True),
         ("response.json.n == 2", '{"n": 2, "port": 5432}', False),
+        ("response.json.ok", '{"port": 5432, "note": "tried db:5432, then b", "ok": true}', False),
+        ("!(5432 in response.json.failed)", '{"failed": [5432]}', True),
+        ("response.json.n == 5432.75", '{"n": 5432.75, "id": "9f1c5432-0"}', False),
         ("response.json.n == 154321", '{"n": 154321, "mean": 0.5432}', False),
         ("!response.body.matches('db:[0-9]+ failed in [a-z]+')", "db:5432 failed in sales", True),
         ("response.json.n == 2", '{"n": 2, "schema": "sales"}', False),

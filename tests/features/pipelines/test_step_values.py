@@ -170,7 +170,9 @@ RANDOM = "ya29.x9Kq2LmP7vRt4Wz1"
         ("session", {"X-Vault-Token": RANDOM}),
         ("accounts", [{"shop": "a", "access_token": RANDOM}]),
         ("login", (RANDOM, 3600)),
-        ("authenticate", RANDOM),
+        ("authenticate", f"{RANDOM}\n"),
+        ("session", {"Authorization": f"Token {RANDOM}"}),
+        ("session", {"client_secret": RANDOM}),
         ("salesforce_token", RANDOM),
         ("get_access_token", RANDOM),
     ],
@@ -184,7 +186,7 @@ def test_the_token_of_a_login_is_not_stored(step, value, tmp_path):
 @pytest.mark.parametrize(
     "value",
     [
-        {"next_page_token": RANDOM},
+        {"next_page_token": RANDOM, "pagination_token": RANDOM},
         {"login": "dependabot-preview2"},
         [{"id": 1, "token": RANDOM, "cart_token": RANDOM}],
         {"token": "internationalization"},

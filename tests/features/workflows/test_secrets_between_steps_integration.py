@@ -186,6 +186,38 @@ def test_the_token_of_a_login_reaches_its_reader_and_no_log(run_steps, node, lab
     assert sorted(log.split()) == ["***", "working"]
 
 
+@pytest.mark.parametrize(
+    ("line", "read"),
+    [
+        ('echo "$T"', "output"),
+        ("""echo "{\\"t\\": \\"$T\\", \\"link\\": \\"/files/$T\\"}" """, "output.t"),
+        ('printf "t=$T\\nheader=Bearer $T\\nrefresh_token=2$T" >> $CHRONOS_OUTPUT', "outputs.t"),
+    ],
+)
+def test_a_token_in_a_command_s_header_is_hidden_wherever_its_login_repeats_it(
+    run_steps, node, line, read, tmp_path
+):
+    received = tmp_path / "received"
+    use = f'echo -H "Authorization: Bearer $PAT" > {received}'
+    steps = run_steps(
+        login=script(f"T=$(echo n3k0t-nig0l | rev); {line}"),
+        use=script(use, PAT=f"${{{{ steps.login.{read} }}}}"),
+    )
+    assert received.read_text() == "-H Authorization: Bearer l0gin-t0k3n\n"
+    run = node.request("GET", f"/api/v1/executions/{steps['login']['execution_id']}")
+    assert "l0gin-t0k3n" not in json.dumps([steps, run])
+
+
+@pytest.mark.parametrize(("name", "variable"), [("resume_token", "FROM"), ("path", "S3_KEY")])
+def test_a_step_with_an_ordinary_output_keeps_its_log(run_steps, node, name, variable, tmp_path):
+    steps = run_steps(
+        load=script(f"seq 5000; echo {name}=a/b >> $CHRONOS_OUTPUT"),
+        use=script("true", **{variable: f"${{{{ steps.load.outputs.{name} }}}}"}),
+    )
+    log = Project(tmp_path, node).ctl("run", "logs", steps["load"]["execution_id"]).stdout
+    assert len(log.splitlines()) == 5000
+
+
 @on_each_machine
 def test_a_login_that_fails_shows_its_error_but_not_its_token(run_steps, node, labels):
     steps = run_steps(
