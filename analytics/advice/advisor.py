@@ -22,7 +22,7 @@ from engine.core.containment import contained
 from engine.core.durations import format_duration
 from engine.core.english import counted
 from engine.core.ids import JobId
-from engine.model.jobs.document import retry_policy_document
+from engine.model.jobs.defaults import retry_policy_document
 from engine.model.jobs.job import RetryPolicy
 
 RUNS_MAX: Final = 5_000

@@ -21,7 +21,8 @@ from analytics.stats.compare import chance_of_more, wilson
 from engine.core.clock import MINUTE_US
 from engine.core.durations import format_duration
 from engine.history.queries.recoveries import FailureRecovery
-from engine.model.jobs.document import retry_policy_document, timeout_us_max
+from engine.model.jobs.defaults import retry_policy_document
+from engine.model.jobs.document import timeout_us_max
 from engine.model.jobs.job import JobSpec, RetryPolicy
 
 SPANS_US: Final = (MINUTE_US, 5 * MINUTE_US, 15 * MINUTE_US, 60 * MINUTE_US)

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from app.writes.refused import Refused
+from engine.model.validation.texts import value_at_path
 
 MAX_EDIT_ATTEMPTS: Final = 5
 _SERVER_SET_FIELDS: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
@@ -59,6 +60,14 @@ def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Ite
             yield from (f"{name}.{nested}" for nested in differing_fields(old, new))
         else:
             yield name
+
+
+def changed_values(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """List the fields that differ between two documents, with their old and new values."""
+    return [
+        {"field": name, "before": value_at_path(before, name), "after": value_at_path(after, name)}
+        for name in differing_fields(before, after)
+    ]
 
 
 async def retry_on_version_conflict[T](

@@ -7,7 +7,7 @@ import hmac
 from pathlib import Path
 
 from analytics.reports.registry import kinds
-from app.config.machine import allowed_commands
+from app.config.machine import allowed_commands, local_timezone
 from app.config.node import Config
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.commands.order import CommandSettings
@@ -16,7 +16,7 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.http.outbound import HttpSettings
 from engine.history.retention.policy import Retention, Rule
 from engine.logs.store import LogStore
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from engine.model.jobs.job import MissedRunPolicy, RetryPolicy
 from engine.raft.pysync.node import RaftConfig
 from engine.state.messages.cluster import RegisterNode
@@ -125,6 +125,7 @@ def job_defaults(config: Config) -> Defaults:
             config.dispatcher.commands.modes, config.dispatcher.commands.users
         ),
         timeout_us=scheduler.execution_timeout_us,
+        timezone=scheduler.timezone,
         missed_run_policy=MissedRunPolicy(scheduler.missed_run_policy),
         retry_policy=RetryPolicy(
             max_attempts=policy.max_attempts,
@@ -144,6 +145,7 @@ def registration(config: Config) -> RegisterNode:
         http_address=config.server.http.address,
         version=VERSION,
         level=LEVEL,
+        timezone=local_timezone(),
     )
 
 

@@ -15,9 +15,12 @@ from zoneinfo import TZPATH, ZoneInfo, available_timezones
 
 from msgspec import structs
 
+from app.config.environment import timezone_variable
 from engine.core.clock import SECOND_US
+from engine.core.errors import InvalidDocument
 from engine.core.ids import new_salt
 from engine.model.machine import Machine
+from engine.timing.zones import find_zone
 
 
 def allowed_commands(modes: tuple[str, ...], users: tuple[str, ...]) -> Machine:
@@ -57,6 +60,16 @@ def uses_cronie(root: Path) -> bool:
     """Return whether a machine has one of the distributions whose cron is cronie."""
     pattern = r"(?m)^ID(_LIKE)?=.*\b(rhel|fedora|centos|suse|arch)\b"
     return re.search(pattern, _text(root / "etc/os-release")) is not None
+
+
+def local_timezone() -> str:
+    """Return the IANA time zone in which this process tells the time, or "" if it is unknown."""
+    try:
+        name = timezone_variable() or machine_timezone()
+        find_zone(name)
+    except InvalidDocument:  # such as a POSIX rule in `TZ`
+        return ""
+    return name
 
 
 def machine_timezone(root: Path = Path("/")) -> str:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Annotated, Final, Literal
 
 from pydantic import (
+    AfterValidator,
     ByteSize,
     Field,
     ValidationInfo,
@@ -39,8 +40,10 @@ from app.config.values import (
 )
 from engine.core.certificates import TlsFiles
 from engine.core.clock import MINUTE_US, SECOND_US
+from engine.core.errors import InvalidDocument
 from engine.model.credentials.node_identity import NodeIdentityPolicy, metadata_servers
 from engine.model.kinds.retention import check_rule_scope
+from engine.timing.zones import find_zone
 
 AwsService = Annotated[str, Field(pattern=r"^([a-z0-9-]+/)?[a-z]+$")]
 ConnectionName = Annotated[str, Field(pattern=r"^([\w.-]+/)?[\w.-]+$")]
@@ -219,6 +222,14 @@ class RetryPolicySettings(Section):
     multiplier: float = Field(default=2.0, ge=1.0, le=10.0)
 
 
+def _checked_zone(name: str) -> str:
+    try:
+        find_zone(name or "UTC")
+    except InvalidDocument as error:
+        raise ValueError(f"{error.problems[0].reason}; {error.problems[0].hint}") from None
+    return name
+
+
 class SchedulerSettings(Section):
     """Scheduler settings: the tick interval, job defaults and watched folders."""
 
@@ -231,6 +242,7 @@ class SchedulerSettings(Section):
     wait_alarm_us: Duration = Field(default=15 * MINUTE_US, alias="wait_alarm", ge=0)
     missed_run_policy: Literal["ignore", "execute_one", "execute_all"] = "execute_one"
     default_retry_policy: RetryPolicySettings = RetryPolicySettings()
+    timezone: Annotated[str, AfterValidator(_checked_zone)] = ""
     watched_folders: Paths = ()
     namespace_folders: dict[str, Paths] = Field(default_factory=dict)
 

@@ -100,6 +100,11 @@ class Console:
         scope = st.session_state[WHO]["permissions"].get(permission) or {}
         return next(iter(scope.get("namespaces") or ()), home)
 
+    @property
+    def job_zone(self) -> str:
+        """The time zone of a new job, which is the cluster's."""
+        return str(st.session_state.get(WHO, {}).get("timezone", "UTC"))
+
     def choose_zone(self) -> None:
         """Show the time zone selector. The choice is stored in the URL and the session."""
         choice = st.segmented_control(

@@ -19,7 +19,7 @@ from engine.dispatch.worker import Worker
 from engine.model.connection import connection_of
 from engine.model.events.event import STRUCTURED, Event
 from engine.model.jobs.cloudevent import BINDINGS, HTTP, KAFKA
-from engine.model.jobs.job import NO_RETRY_POLICY, Job, JobSpec, Target, Webhook
+from engine.model.jobs.job import Job, JobSpec, Target, Webhook
 from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import CONNECTION, Resource
 from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
@@ -56,7 +56,6 @@ class EventRequestBuilder:
             namespace=subscription.namespace,
             schedule="@manual",
             timeout_us=TIMEOUT_US,
-            written=(NO_RETRY_POLICY,),
         )
         name = spec.connection_in(subscription.namespace) if spec.connection else ""
         server = find(f"{CONNECTION}/{name}") if name else None

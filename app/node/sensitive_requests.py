@@ -53,7 +53,7 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
     change, texts = run.change, list[str]()
     if change and change.sealed:
         change, texts = opened_change(change, view.sealer(job.id))
-    job = job_with_change(job, change)
+    job = view.as_upgraded(job_with_change(job, change))
     # An adopted or stored command may have passwords, which it can print, as with `set -x`.
     passwords = sensitive_texts(commands_of(job.spec.target).values())
     sensitive = (*passwords, *texts)[:SEARCHED_MAX]

@@ -21,7 +21,7 @@ from app.writes.versions import Versions
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId, Instant
 from engine.history.queries.resource_versions import ResourceHistory
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from engine.raft.store import Store
 
 FindTaken = Callable[[Collection[int]], dict[int, ExecutionId]]

@@ -5,11 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from engine.core.durations import format_duration
 from engine.core.errors import Problem
 from engine.model.jobs.job import Job, JobSpec, MissedRunPolicy
-from engine.model.jobs.pipelines import pipeline_file
-from engine.model.jobs.short_form import SHORT_FIELDS
 from engine.model.machine import Machine
 from engine.model.repository_sync import SyncedResource
 from engine.model.resource import Resource
@@ -68,33 +65,22 @@ def surprising_fields(
 ) -> Iterator[Problem]:
     """Yield a warning for each field that is ignored, or whose absence may surprise the user."""
     yield from _fields_without_effect(document, spec)
-    starts_enabled = not SHORT_FIELDS.isdisjoint(document) or bool(pipeline_file(spec))
     if stored is None:
-        # A new job in the long form has the API's defaults: a short timeout, and disabled.
-        if spec.protocol == "command" and {"timeout", "command"}.isdisjoint(document):
-            reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
-            hint = "set timeout, or write command: in place of dispatch: to get cron's defaults"
-            yield Problem("timeout", reason, hint)
-        is_disabled = "enabled" not in document and not starts_enabled
-        if is_disabled and (spec.protocol == "command" or spec.depends_on):
-            yield Problem("enabled", "the job is disabled", "write enabled: true to run it")
         return
     if document.get("schedule_seed") not in (None, "", spec.schedule_seed or stored.id):
         reason = "schedule_seed is ignored, because an existing job keeps its fire times"
         yield Problem("schedule_seed", reason, "remove it, or delete the job and create it again")
-    if starts_enabled and not (stored.enabled or "enabled" in document):
+    if not (stored.enabled or "enabled" in document):
         hint = f"to change that, run: chronosctl job enable {spec.namespace}/{stored.name}"
         yield Problem("enabled", "the job stays disabled", hint)
-    # A document replaces the job, so it silently drops the fields that an import has set.
-    for name in ("as_cron", "mail_output"):
-        if getattr(stored.spec, name) and not getattr(spec, name) and name not in document:
-            yield Problem(name, f"the job loses {name}", "add that field to keep it")
 
 
 def _fields_without_effect(document: Mapping[str, Any], spec: JobSpec) -> Iterator[Problem]:
-    if document.get("repeatable") and not spec.repeatable:
-        reason = "repeatable is ignored, because only an at_most_once job needs force to repeat"
-        yield Problem("repeatable", reason, "remove it")
+    policy = document.get("retry_policy")
+    if policy and "max_attempts" not in policy and spec.retry_policy.max_attempts == 1:
+        yield Problem(
+            "retry_policy", "the job has one attempt, so it is not retried", "set max_attempts"
+        )
     if spec.covers and spec.missed_run_policy is not MissedRunPolicy.EXECUTE_ALL:
         reason = f"with {spec.missed_run_policy}, missed periods wait for a repair"
         yield Problem("missed_run_policy", reason, "remove it to catch up on all of them")

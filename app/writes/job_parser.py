@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
+
+from msgspec import structs
 
 from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.job_checks import job_warnings, surprising_fields
 from app.writes.policies import add_warning, warn
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.declared_inputs import looks_like_declaration
-from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job, JobSpec, unsaved_job
 from engine.model.runs.inputs import ESCAPED_MARK, evaluates_expressions, undeclared_inputs
 from engine.model.workflows.workflow import jobs_run_by
@@ -22,11 +26,18 @@ class JobParser:
 
     def __init__(self, view: View, defaults: Defaults):
         self._view = view
-        self._defaults = defaults
+        self._settings = defaults
+
+    @property
+    def defaults(self) -> Defaults:
+        """The node's defaults, with the cluster's time zone unless the node's settings name one."""
+        return replace(self._settings, timezone=self._settings.timezone or self._view.timezone)
 
     def parse(self, document: Mapping[str, Any], stored: Job | None = None) -> tuple[JobSpec, bool]:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
-        spec, enabled = parse_job(document, stored, self._defaults)
+        spec, enabled = parse_job(document, stored, self.defaults)
+        if stored and spec.is_workflow and not self._view.has_explicit_defaults:
+            spec = _with_unedited_steps(spec, stored.spec)
         calendar = self._view.calendar(spec.calendar) if spec.calendar else None
         is_kept = stored and (stored.namespace, stored.spec.calendar) == (
             spec.namespace,
@@ -99,5 +110,18 @@ class JobParser:
                     warn(dependent.spec, problem)
 
     def warn_about_machine(self, spec: JobSpec) -> None:
-        for field, text in job_warnings(self._view, spec, self._defaults.machine):
+        for field, text in job_warnings(self._view, spec, self._settings.machine):
             add_warning("job", (spec.namespace, ""), field, text)  # once for all jobs of an import
+
+
+def _with_unedited_steps(spec: JobSpec, stored: JobSpec) -> JobSpec:
+    """Keep the limits of a workflow's steps until a rolling upgrade has written them down."""
+    if not (spec.target and stored.target and stored.is_workflow):
+        return spec
+    nodes, stored_nodes = spec.target.options["nodes"], stored.target.options["nodes"]
+    steps = dict(spec.steps)
+    for name, step in stored.steps.items():
+        if nodes.get(name) == stored_nodes[name]:
+            limits = {"timeout_us": step.timeout_us, "retry_policy": step.retry_policy}
+            steps[name] = structs.replace(steps[name], **limits)
+    return structs.replace(spec, steps=steps)

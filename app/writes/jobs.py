@@ -11,6 +11,7 @@ from msgspec import structs
 
 from app.writes.command_passwords import check_command_passwords
 from app.writes.deleted_folders import check_deleted_folders
+from app.writes.early_readers import check_early_readers
 from app.writes.fire_times import FireTimes
 from app.writes.followed_jobs import check_creation, check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
@@ -36,16 +37,13 @@ from engine.guard.need import Need
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.code import Code
-from engine.model.jobs.document import Defaults
-from engine.model.jobs.explicit_fields import (
-    explicit_field_markers,
-    toggles_retry_policy,
-    without_defaulted_fields,
-)
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.explicit_fields import explicit_field_markers, has_cronjob_timeout
+from engine.model.jobs.following import lacks_own_schedule
 from engine.model.jobs.job import TEMPLATE_TAG, Document, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.jobs.job_references import creation_order
 from engine.model.jobs.origin import VersionOrigin
-from engine.model.jobs.short_form import lacks_own_schedule, refers_to_template
+from engine.model.jobs.short_form import refers_to_template
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
 from engine.state.messages.jobs import (
@@ -143,11 +141,14 @@ class Jobs:
         self._edits = TimedEdits(fires)
         self._policies = policies
         self._clock = clock
-        self.defaults = defaults
         self._parser = JobParser(view, defaults)
         self._check = check
         self.fill_template = fill_template
         self.store_code = store_code
+
+    @property
+    def defaults(self) -> Defaults:
+        return self._parser.defaults
 
     async def create(
         self,
@@ -242,6 +243,7 @@ class Jobs:
         spec, enabled = self._parser.parse(document, job)
         if shared is None:
             check_command_passwords(spec, job)
+            check_early_readers(spec, job)
             check_secrets_in_values(spec)
         spec = resolved_follower(self._view, spec, document, job)
         if canary and canary.trial and not allows_trial(self._view, job):
@@ -452,12 +454,11 @@ class Jobs:
         user_fields: Mapping[str, Any] | None = None,
     ) -> JobSpec:
         """Return a job spec that records which fields the user explicitly set to their defaults."""
-        stated = without_defaulted_fields(document, spec, self.defaults)
-        written = explicit_field_markers(stated, spec, job.spec if job else None, user_fields)
+        written = explicit_field_markers(document, spec, job.spec if job else None, user_fields)
         changed = structs.replace(spec, written=written)
         if job is None or written == job.spec.written:
             return changed
-        if toggles_retry_policy(job.spec.written, written):
+        if has_cronjob_timeout(changed) != has_cronjob_timeout(job.spec):
             return changed
         # Rewriting the same values counts as an edit only if a policy tells the two apart.
         same = structs.replace(spec, written=job.spec.written)
@@ -497,6 +498,7 @@ class Jobs:
                     warn_about_reach(self._view, spec)
                     check_request(spec)
                     check_command_passwords(spec, restores.kept if restores else None)
+                    check_early_readers(spec, None)
                     check_secrets_in_values(spec)
                     identity = ReplicatedJobData(
                         restores.id if restores else job_id(request_id, position), 1

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import datetime
 
 from app.writes.jobs import Jobs
 from app.writes.namesakes import DeletedJob, FindHistory, FindVersion, restored_job
 from app.writes.policies import add_warning
 from app.writes.refused import Refused, known_job
+from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.job import Job, unsaved_job
+from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
 from engine.state.view import View
 
 
@@ -50,6 +52,7 @@ class Versions:
         config = await asyncio.to_thread(
             restored_job, self._find_history, self._find, job, recorded
         )
+        config = self._as_upgraded(config, recorded, job.spec)
         config["enabled"] = job.enabled
         # the meaning in versions that predate this field
         config.setdefault("window_start", "fixed")
@@ -100,6 +103,7 @@ class Versions:
         config = await asyncio.to_thread(
             restored_job, self._find_history, self._find, job, recorded
         )
+        config = self._as_upgraded(config, recorded, spec)
         config["enabled"] = enabled
         config.setdefault("window_start", "fixed")  # as in `rollback`
         if config.get("inherits_covers"):
@@ -115,3 +119,9 @@ class Versions:
             )
             raise Refused("CONFLICT", message, error.problems) from error
         return restored
+
+    def _as_upgraded(
+        self, config: Document, recorded: Document, current: JobSpec | None
+    ) -> Document:
+        recorded_us = from_datetime(datetime.fromisoformat(recorded["created_at"]))
+        return self._view.version_as_upgraded(config, recorded_us, current, self._jobs.defaults)

@@ -30,6 +30,7 @@ class LiveRules:
         self.runs_lines_after_outages: Final = level >= 8
         self.remembers_released_machines: Final = level >= 8
         self.conditions_guard_steps: Final = level >= 8
+        self.has_one_table_of_defaults: Final = level >= 8
 
 
 class Rules(LiveRules, ReplayRules):

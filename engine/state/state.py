@@ -161,6 +161,9 @@ class State:
         folders: the working folders that runs have changed, by job id.
         queries: the saved queries that are not resources yet; empty from level 8 on.
         upgrade_notices: the jobs whose behavior a migration has changed, by job id.
+        has_explicit_defaults: whether the jobs of earlier releases state their former defaults.
+        former_defaults_until_us: the versions that were recorded before then only imply those.
+        timezone: the zone of new jobs, which a new cluster takes from its first machine.
         unredacted_until_us: the runs that started until then may show the passwords of their
             commands; 0 once they are redacted.
         held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
@@ -245,6 +248,9 @@ class State:
     folders: dict[JobId, JobFolder] = field(default_factory=dict)
     upgrade_notices: dict[JobId, UpgradeNotice] = field(default_factory=dict)
     unredacted_until_us: Instant = 0
+    has_explicit_defaults: bool = False
+    former_defaults_until_us: Instant = 0
+    timezone: str = "UTC"
     held: dict[str, int] = field(default_factory=dict, compare=False)
     held_by_run: dict[ExecutionId, tuple[str, dict[str, int]]] = field(
         default_factory=dict, compare=False

@@ -19,13 +19,12 @@ from app.console.widgets.target import MAIN_TYPES
 from app.formats.document import write_yaml
 from engine.model.credentials.command_passwords import passwords_in_command
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.defaults import default_fields
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS
 from engine.model.jobs.hidden_commands import COMMAND_OPTIONS
 from engine.model.jobs.job import unsaved_job
-from engine.model.jobs.short_form import PERIOD_DEFAULTS
 from engine.model.validation.texts import texts_in
-from pages.jobs.periods import has_periods
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -34,8 +33,8 @@ VIEW_KEY: Final = "definition_view"
 EDITOR_PARAMS: Final = {"job_tab": "Definition", VIEW_KEY: "Editor"}
 """The URL parameters that open a workflow's editor on its page."""
 TARGET_LINES_MAX: Final = 8
-NODE_DEFAULT_FIELDS: Final = ("timeout", "missed_run_policy", "retry_policy")
-"""The fields whose defaults depend on a node's settings."""
+NODE_DEFAULT_FIELDS: Final = ("timeout", "missed_run_policy", "retry_policy", "timezone")
+"""The fields whose defaults depend on a node's settings or its cluster."""
 
 
 def protocol_of(job: Mapping[str, Any]) -> str:
@@ -151,7 +150,7 @@ def _target_options(console: Console, job: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _defaults_of(job: Mapping[str, Any]) -> dict[str, Any]:
-    return _job_defaults() | (PERIOD_DEFAULTS if has_periods(job) else {})
+    return _job_defaults() | default_fields(job)
 
 
 @cache

@@ -176,14 +176,12 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
         right.error(f"{plain(problem)}\n\nCorrect this to save, or to use the form.")
     else:
         document, _ = document_to_save(draft, stored)
-        values, _ = form_values(document, stored)
+        values, _ = form_values(document, stored, console.job_zone)
         if stored is None and (redacted := redacted_fields(document)):
             notices.warning(
                 f"**Enter the secrets again.** They are not copied: {plain(', '.join(redacted))}.",
                 icon=":material/key:",
             )
-        if view == YAML and stored is None and not document.get("enabled"):
-            toolbar.markdown(":gray[Disabled until it has enabled: true]", width="content")
         with right:
             can_run = _previews(console, stored, document, values)
         if protocol_of(values) != HEARTBEAT:

@@ -7,38 +7,40 @@ from typing import Any, Final
 
 from app.console.widgets.target import EMPTY_WEBHOOK
 from engine.core.errors import InvalidDocument
+from engine.model.jobs.defaults import default_fields
 from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.following import lacks_own_schedule
 from engine.model.jobs.job import unsaved_job
-from engine.model.jobs.short_form import PERIOD_DEFAULTS, lacks_own_schedule
 from engine.model.jobs.target_document import AUTH_TYPES
 from pages.jobs.job_defaults import NEW_JOB
 from pages.jobs.job_inputs import INPUT_FIELDS
-from pages.jobs.periods import COVERS, has_periods
+from pages.jobs.periods import COVERS
 
 _TEXT_FIELDS: Final = (
     *("name", "namespace", "description", "schedule", "timezone", "starts_at", "ends_at"),
     *("calendar", "window", "timeout", "catch_up_window", "success_condition"),
     *("webhook.url", "webhook.body", "webhook.connection", "webhook.status_url"),
 )
-_FLAGS: Final = ("repeatable", "follows_upstream", "inherits_covers", "latest_only")
+_FLAGS: Final = ("as_cron", "follows_upstream", "inherits_covers", "latest_only")
 """Flags that are not parsed, because some are invalid or dropped on their own."""
 _VALID_WEBHOOK: Final = {"url": "http://any", "status_url": "/{execution_id}"}
 _VALID_JOB: Final = {"name": "any.job", "namespace": "any.namespace", "schedule": "@daily"}
 
 
 def form_values(
-    document: Mapping[str, Any], stored: Mapping[str, Any] | None
+    document: Mapping[str, Any], stored: Mapping[str, Any] | None, zone: str
 ) -> tuple[dict[str, Any], list[str]]:
     """Return a value for every field of the form, and the paths of those it cannot show.
 
     A field that the document omits, or that cannot be shown, gets the value that omitting it means.
+    `zone` is the time zone of the cluster.
     """
     webhook = EMPTY_WEBHOOK | {"method": "GET"}
-    values = NEW_JOB | {"enabled": False, "webhook": webhook}
-    if has_periods(document):
-        values |= PERIOD_DEFAULTS
+    values: dict[str, Any] = (
+        NEW_JOB | default_fields(document) | {"timezone": zone, "webhook": webhook}
+    )
     if stored:
-        values |= {name: stored[name] for name in ("name", "namespace", "enabled")}
+        values |= {name: stored[name] for name in ("name", "namespace", "enabled", "timezone")}
     fields = dict(document)
     if isinstance(fields.get("webhook"), dict):
         fields |= {f"webhook.{name}": value for name, value in fields.pop("webhook").items()}
@@ -48,6 +50,8 @@ def form_values(
         name = path.removeprefix("webhook.")
         if value is None or value == section.get(name):
             continue
+        if path == "retry_policy" and isinstance(value, dict):  # the attempts depend on the target
+            value = {"max_attempts": values[path]["max_attempts"]} | value  # noqa: PLW2901  # see above
         try:
             section[name] = value if _is_shown_as_written(path, value) else _parsed(path, value)
         except InvalidDocument, KeyError:

@@ -49,7 +49,7 @@ def _field_with_default(draft: Draft, name: str, value: Any, default: Any) -> di
 
 
 def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
-    """Show the fields that only a command has, and return those that are set."""
+    """Show the fields that only a command has, and return their values."""
     to = draft.base.get("mail_output") or ""
     values = {
         "mail_output": text_field(
@@ -67,15 +67,8 @@ def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
             ),
             help="It needs no slot, and follows Missed runs while its worker is away.",
         ),
-        "repeatable": st.checkbox(
-            "A repair may repeat it after a timeout or a success",
-            **_field_with_default(
-                draft, "repeatable", bool(draft.base.get("repeatable")), defaults.get("repeatable")
-            ),
-            help="Otherwise, a command that is never sent again is repeated only by force.",
-        ),
     }
-    return {name: value for name, value in values.items() if value}
+    return {name: value for name, value in values.items() if value != ""}
 
 
 def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -> dict[str, Any]:

@@ -3,65 +3,43 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, Final
 
 from app.console.drafts import Draft
 from app.console.widgets.target import EMPTY_WEBHOOK, has_error
-from engine.model.jobs.job import COMMAND, COMMAND_PROTOCOLS
-from engine.model.jobs.short_form import CRON_DEFAULTS
+from engine.model.jobs.defaults import default_fields, defaults_for
+from engine.model.jobs.document import READ_ONLY, job_document, parse_job
+from engine.model.jobs.job import unsaved_job
 
-NEW_JOB: dict[str, Any] = {
-    "name": "",
-    "namespace": "default",
-    "description": "",
-    "schedule": "",
-    "timezone": "UTC",
-    "dialect": "debian",
-    "dst": "debian",
-    "starts_at": None,
-    "ends_at": None,
-    "calendar": "",
-    "on_closed": "skip",
-    "webhook": EMPTY_WEBHOOK,
-    "retry_policy": {
-        "max_attempts": 3,
-        "initial_interval": "1s",
-        "max_interval": "1m",
-        "multiplier": 2.0,
-    },
-    "timeout": "5m",
-    "concurrency": "forbid",
-    "guarantee": "at_least_once",
-    "missed_run_policy": "execute_one",
-    "catch_up_window": None,
-    "tags": {},
-    "semaphores": [],
-    "on_full": "wait",
-    "after_last_run": "keep",
-    "pause_after_failures": 0,
-    "anomaly_sensitivity": "normal",
-    "dependencies": None,
-    "region_config": None,
-    "window": "0s",
-    "window_start": "drawn",
-    "enabled": True,
-}
+
+def _new_job() -> dict[str, Any]:
+    spec, enabled = parse_job({"name": "any", "schedule": "@daily", "url": "http://any"})
+    document = job_document(unsaved_job(spec, enabled=enabled))
+    return {name: value for name, value in document.items() if name not in READ_ONLY} | {
+        "name": "",
+        "schedule": "",
+        "webhook": EMPTY_WEBHOOK,
+        "pause_after_failures": spec.pause_after_failures,
+        "anomaly_sensitivity": spec.anomaly_sensitivity.value,
+    }
+
+
+NEW_JOB: Final = _new_job()
 
 
 def target_defaults(protocol: str, values: Mapping[str, Any]) -> dict[str, Any]:
     """Return a target type's own defaults, for the fields of a new job that were not changed."""
-    defaults = CRON_DEFAULTS | {"repeatable": True}
-    names = defaults if protocol == COMMAND else ("timeout", "retry_policy")
+    own, usual = (defaults_for(each, {}).to_document() for each in (protocol, "http"))
     return {
-        name: defaults[name]
-        for name in names
-        if protocol in COMMAND_PROTOCOLS and values.get(name) == NEW_JOB.get(name)
+        name: value
+        for name, value in own.items()
+        if value != usual[name] and values.get(name, usual[name]) == usual[name]
     }
 
 
 def needs_attention(draft: Draft, names: Iterable[str]) -> bool:
     """Return whether any given job field differs from its default or has an error."""
+    usual = NEW_JOB | default_fields(draft.base)
     return any(
-        draft.base.get(name, NEW_JOB[name]) != NEW_JOB[name] or has_error(draft, name)
-        for name in names
+        draft.base.get(name, usual[name]) != usual[name] or has_error(draft, name) for name in names
     )

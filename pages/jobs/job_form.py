@@ -22,9 +22,10 @@ from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN, is_secret_reference, is_sensitive
 from engine.model.credentials.references import SECRETS
-from engine.model.jobs.following import COPIED_FIELDS
+from engine.model.jobs.defaults import PERIOD_DEFAULTS
+from engine.model.jobs.following import COPIED_FIELDS, lacks_own_schedule
 from engine.model.jobs.job import HEARTBEAT
-from engine.model.jobs.short_form import PERIOD_DEFAULTS, SHORT_FIELDS, expanded, lacks_own_schedule
+from engine.model.jobs.short_form import SHORT_FIELDS, expanded
 from engine.model.targets import PROTOCOLS
 from pages.jobs.definition import editable_fields, protocol_of
 from pages.jobs.form_values import form_values
@@ -71,9 +72,11 @@ def job_form(
     if not draft.base:
         with suppress(InvalidDocument):  # saving reports it
             if SHORT_FIELDS.intersection(document):
-                full = expanded(document, enabled=not stored or stored["enabled"])
+                full = expanded(document)
                 draft.text, document = text_with(draft.text, full), dict(full)
-        draft.base, st.session_state[key] = form_values(job_fields(document), stored)
+        draft.base, st.session_state[key] = form_values(
+            job_fields(document), stored, console.job_zone
+        )
     if not_shown := st.session_state[key]:
         st.warning(
             f"The form cannot show {plain(', '.join(not_shown))}. See the YAML for what is saved.",

@@ -49,7 +49,7 @@ def new_job_document(report: Mapping[str, Any], console: Console) -> dict[str, A
     """Return the initial document of a new job."""
     new = deepcopy(NEW_JOB) | {
         "namespace": console.default_namespace_for("job:create"),
-        "timezone": console.zone,
+        "timezone": console.job_zone,
     }
     if report:
         del new["webhook"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from engine.model.jobs.short_form import lacks_own_schedule
+from engine.model.jobs.following import lacks_own_schedule
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -13,7 +13,7 @@ from app.console.drafts import Draft, draft_of
 from app.console.page import Page
 from app.console.panel import element, panel, parts
 from app.console.saving import format_detail
-from app.console.session import Console, viewer_zone
+from app.console.session import Console
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, fire_times, plain
 from app.console.widgets.layout import empty_state, header, section
@@ -82,9 +82,9 @@ def _new_job(console: Console) -> None:
     install = is_click_current(install, "install", ref, template["versions"])
     _introduction(template)
     left, right = st.columns(2, gap="large")
-    # The viewer's time zone is the default, unless the template has chosen another than UTC.
+    # The cluster's time zone is the default, unless the template has chosen another than UTC.
     has_own_zone = template["variables"].get("timezone", {}).get("default") not in (None, "UTC")
-    form = Form(console, draft, {} if has_own_zone else {"timezone": viewer_zone()})
+    form = Form(console, draft, {} if has_own_zone else {"timezone": console.job_zone})
     with left:
         request = _job_identity(console, template, draft, form)
         with section("Values", "∗ required", key="values"):

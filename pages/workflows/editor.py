@@ -39,7 +39,6 @@ NEW_WORKFLOW_YAML: Final = """\
 kind: workflow
 name: my-workflow
 namespace: {namespace}
-enabled: true
 timezone: {zone}
 schedule: "@manually"  # or a cron expression, such as 0 2 * * *
 nodes: {{}}
@@ -53,7 +52,7 @@ def workflow_draft(console: Console, stored: types.Workflow | None) -> Draft:
         text = workflow_source_text(stored)
         return yaml_draft_for(f"workflow {stored['id']}", text, stored["version"])
     namespace = console.default_namespace_for("workflow:create")
-    text = NEW_WORKFLOW_YAML.format(namespace=namespace, zone=console.zone)
+    text = NEW_WORKFLOW_YAML.format(namespace=namespace, zone=console.job_zone)
     return new_yaml_draft("new workflow", text)
 
 

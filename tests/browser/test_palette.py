@@ -20,6 +20,7 @@ def failed(node: Node) -> str:
         "name": "nightly-export",
         "schedule": "@yearly",
         "timezone": "Asia/Tokyo",
+        "enabled": False,
         "webhook": {"url": f"{node.url}/echo?status=503&token=hunter2", "body": '{"day": 1}'},
         "retry_policy": {"max_attempts": 1},
     }

@@ -13,6 +13,7 @@ pytestmark = [pytest.mark.external, pytest.mark.delivery]
 PODS = "api/v1/namespaces/default/pods"
 QUOTAS = "api/v1/namespaces/default/resourcequotas"
 ONCE = {"retry_policy": {"max_attempts": 1}}
+TWICE = {"retry_policy": {"max_attempts": 2}}
 
 
 @pytest.fixture(scope="module")
@@ -92,8 +93,8 @@ def test_a_cronjob_keeps_its_deadline_and_is_retried(site):
     job = {"activeDeadlineSeconds": 7200, "backoffLimit": 0, "template": {"spec": pod}}
     spec = {"schedule": "@daily", "suspend": True, "jobTemplate": {"spec": job}}
     site.kubernetes.ask("POST", CRONJOBS, {"metadata": {"name": "long"}, "spec": spec})
-    own = {"timeout": "10m", "retry_policy": {"max_attempts": 2}}
-    for name, fields, expected in (("inherits", {}, [7200] * 3), ("overrides", own, [610, 610])):
+    own = {"timeout": "10m", **TWICE}
+    for name, fields, expected in (("inherits", TWICE, [7200] * 2), ("overrides", own, [610, 610])):
         run = site.start(name, {"cronjob": "long"}, **fields)
         assert site.ended(run)["status"] == "failed"
         assert [job["spec"]["activeDeadlineSeconds"] for job in site.objects(JOBS, run)] == expected
@@ -109,7 +110,7 @@ def test_a_sidecar_decides_neither_the_result_nor_the_output(site):
 
 def test_a_retry_after_a_false_condition_starts_a_new_job(site):
     options = shell("echo $CHRONOS_ATTEMPT") | {"keep": "0s"}
-    run = site.start("condition", options, success_condition="response.body == '2'")
+    run = site.start("condition", options, success_condition="response.body == '2'", **TWICE)
     assert (site.ended(run)["status"], site.starts(run)) == ("success", 2)
 
 

@@ -25,12 +25,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
-from msgspec import structs
 
 from engine.core.authorities import CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE
 from engine.core.clock import SystemClock, to_datetime
 from engine.dispatch.http.curl_network import CurlNetwork
-from engine.model.jobs.explicit_fields import explicit_field_markers
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.engine.http_bench import OK, Bench, request, scripted_target, way
@@ -108,7 +106,7 @@ NOON = "Fri, 18 Dec 2026 12:00:00 GMT"
 
 
 @pytest.mark.parametrize(
-    ("status", "headers", "policy", "wait_us"),
+    ("status", "headers", "fields", "wait_us"),
     [
         ("429 Slow Down", ["Retry-After: 8"], {}, 8 * SECOND),
         ("503 Later", [f"Date: {NOON}", f"Retry-After: {NOON[:-12]}12:00:30 GMT"], {}, 30 * SECOND),
@@ -119,19 +117,16 @@ NOON = "Fri, 18 Dec 2026 12:00:00 GMT"
         ("409 Busy", [], {}, 0),
         ("404 Unknown", [], {}, None),
         ("401 Who", [], {}, None),
-        ("404 Unknown", [], {"max_attempts": 5}, 0),
+        ("404 Unknown", [], {"retry_policy": {"max_attempts": 5}}, None),
+        ("404 Unknown", [], {"webhook": {"retry_codes": ["100-599"]}}, 0),
     ],
 )
 def test_status_and_retry_after_decide_the_retry_delay(
-    bench: Bench, status: str, headers: list[str], policy: dict[str, int], wait_us: int | None
+    bench: Bench, status: str, headers: list[str], fields: dict[str, Any], wait_us: int | None
 ) -> None:
     with scripted_target(answer(status, *headers)) as (url, _):
-        document = {"webhook": {"url": url}, "retry_policy": policy}
-        attempt = request("exe_1", **document)
-        spec = structs.replace(
-            attempt.job.spec, written=explicit_field_markers(document, attempt.job.spec)
-        )
-        bench.worker.submit([structs.replace(attempt, job=structs.replace(attempt.job, spec=spec))])
+        webhook = {"url": url, **fields.get("webhook", {})}
+        bench.worker.submit([request("exe_1", **fields | {"webhook": webhook})])
         (result,) = wait_for(lambda: bench.results)
     assert (result.outcome, result.retry_after_us) == (FAILED, wait_us)
 

@@ -43,6 +43,7 @@ from engine.state.messages.pauses import JobsPaused, JobsResumed
 from engine.state.messages.resources import ResourceSaved
 from engine.state.messages.time import JobsAimed, TimeSetBack
 from engine.state.messages.workers import AttemptLeased
+from engine.state.migrations.former_defaults import with_former_defaults
 from engine.timing.schedule import Schedule, excluding_spans
 from tests.simulation.clock_history import is_open_again
 
@@ -645,7 +646,7 @@ class Referee:
 
 def _without_upgrade(job: Job) -> Job:
     """Return a job without what an upgrade wrote into it, which no event announces."""
-    spec = spec_without_upgrade_values(job.spec)
+    spec = replace(spec_without_upgrade_values(with_former_defaults(job).spec), written=())
     return replace(job, spec=spec, upgraded_from=None, upgraded_version=0)
 
 

@@ -44,6 +44,7 @@ async def whoami(request: Request) -> Reply[WhoAmI]:
         {
             "name": str(caller),
             "home_namespace": access.only_namespace or "default",
+            "timezone": services_of(request).gate.jobs.defaults.timezone,
             "permissions": {
                 permission: _scope_document(scope) for permission, scope in scopes.items() if scope
             },

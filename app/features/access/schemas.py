@@ -22,6 +22,8 @@ class WhoAmI(ResponseModel):
     name: str
     home_namespace: NotRequired[str]
     """The namespace that clients use if none is given: the caller's only one, or `default`."""
+    timezone: str
+    """The time zone of a new job that names none."""
     permissions: dict[str, Where]
 
 

@@ -24,7 +24,7 @@ from analytics.models.runs import Runs, to_float_array
 from app.features.advice.analysis_messages import RUNS_FILE, AnalysisRequest, JobResult, MoveOption
 from app.features.advice.documents import hourly_load, recovery_documents, slot_document
 from engine.core.containment import ItemFailures, contained, item_failures
-from engine.model.jobs.document import retry_policy_document
+from engine.model.jobs.defaults import retry_policy_document
 
 
 class _FailedJobs(ItemFailures):

@@ -22,8 +22,6 @@ from app.cli.schedules import SCHEDULE, schedule_fields
 from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning, refuse
 from app.cli.times import local_time
 from app.client.job_targets import action_of
-from app.config.environment import timezone_variable
-from app.config.machine import machine_timezone
 
 
 def add(
@@ -71,7 +69,7 @@ def add(
         str, typer.Option(help="Mail what the command prints to these addresses.")
     ] = "",
     timezone: Annotated[
-        str, typer.Option(help="The schedule's time zone. Defaults to the local one.")
+        str, typer.Option(help="The schedule's time zone. Defaults to the cluster's.")
     ] = "",
     timeout: Annotated[
         str, typer.Option(help="Time limit of a run. A command has 24h by default.")
@@ -85,8 +83,6 @@ def add(
     has_command_options = host or user or directory or mail_to or code or env
     if not has_one_target or (url and has_command_options):
         refuse("give either --url, or a command after -- with its options", WRONG_USAGE)
-    if not (zone := timezone or timezone_variable() or machine_timezone()):
-        refuse("the local time zone is unknown; name it with --timezone", WRONG_USAGE)
     if not namespace:
         namespace, _, name = name.rpartition("/")
     fields: dict[str, Any] = {
@@ -118,6 +114,7 @@ def add(
             is_here = host == local_host(client) if host else _is_local(client.url)
             for warning in command_warnings(run, directory, variables, is_here=is_here):
                 print_warning(warning)
+        zone = timezone or client.auth.whoami()["timezone"]
         stored = fields | {"timezone": zone} | schedule_fields(schedule, zone)
         if timezone and stored["timezone"].lower() != timezone.lower():
             print_warning(

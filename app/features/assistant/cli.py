@@ -70,7 +70,7 @@ def ask(
             client,
             {
                 "input": text,
-                "timezone": timezone or "UTC",
+                "timezone": timezone or client.auth.whoami()["timezone"],
                 "namespace": namespace or home_namespace() or "default",
             },
         )
@@ -225,7 +225,8 @@ def suggest(
 ) -> None:
     """Suggest a schedule for a job, based on its type of work and on quiet times."""
     with connected(context) as client:
+        zone = timezone or client.auth.whoami()["timezone"]
         result = client.assistant.suggest_schedule(
-            {"description": " ".join(description), "timezone": timezone or "UTC"}
+            {"description": " ".join(description), "timezone": zone}
         )
     show(result, output, rows(result["suggestions"], SLOTS))

@@ -37,7 +37,7 @@ from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import job_document, parse_timing
-from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Document, Job, unsaved_job
+from engine.model.jobs.job import Document, Job, unsaved_job
 from engine.timing.dialects import Dialect
 from engine.timing.explain import explain
 from engine.timing.parse import MANUALLY, REBOOT
@@ -90,8 +90,6 @@ async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Pars
         choices = tuple(slot.phrase for slot in quiet.slots)
         draft = draft._replace(question="when should it run?", choices=choices)
     job, plan = draft.job, None
-    if "dispatch" in job and not existing:  # a new command job
-        job = {"timeout": COMMAND_TIMEOUT, "retry_policy": {"max_attempts": COMMAND_ATTEMPTS}} | job
     if not (draft.question or draft.missing):
         document = {"namespace": query.namespace, **job, "enabled": True}
         if existing:

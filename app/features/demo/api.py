@@ -124,6 +124,7 @@ def history_jobs(base_url: str) -> list[Document]:
             "namespace": NAMESPACE,
             "description": f"{job.description} {facts.SYNTHETIC}",
             "schedule": job.schedule,
+            "timezone": "UTC",
             "window": job.window,
             "window_start": "fixed",
             "webhook": {"url": f"{base_url}/echo"},

@@ -103,7 +103,7 @@ def last_workflow_time(now_us: Instant) -> Instant:
 
 def _job(document: Document, base_url: str, now_us: Instant) -> Document:
     """Complete a job's document. A job with synthetic history continues that history."""
-    job: Document = {"enabled": True}
+    job: Document = {"timezone": "UTC"}  # as in that history
     if planted := _PLANTED.get(document["name"]):
         job["schedule"] = planted.schedule
         if planted in facts.HERD:

@@ -53,6 +53,7 @@ def _version(revenue: str, failing_day: date) -> SalesCode:
     workflow |= {
         "namespace": NAMESPACE,
         "description": DESCRIPTION,
+        "timezone": "UTC",
         "enabled": False,
         "tags": {**TAGS, "synthetic": "true", "demo-tour": "pipeline"},
         "code": {"digest": hashlib.sha256(archive).hexdigest()},

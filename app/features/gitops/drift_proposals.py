@@ -22,7 +22,7 @@ from app.formats.document import parse
 from app.formats.pipeline_source import PIPELINE_SUFFIX
 from app.formats.text import decode
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from engine.model.jobs.job import Job
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.repository_sync import SyncedResource

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Final
 
 from msgspec import structs
@@ -15,8 +16,9 @@ from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.code import code_document
-from engine.model.jobs.document import Defaults, parse_job
-from engine.model.jobs.explicit_fields import as_written
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.explicit_fields import as_written, explicit_field_markers
 from engine.model.jobs.following import with_timing_of
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.jobs.short_form import refers_to_template
@@ -110,13 +112,17 @@ def _rewrite_keeping_path(part: str, original: Document, job: Job, defaults: Def
 
 
 def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
+    defaults = replace(defaults, timezone=job.spec.timezone)  # a file without a zone keeps it
     spec = structs.replace(_as_in_file(job.spec, original, defaults), template_secrets=None)
     job = structs.replace(job, spec=spec)
     if is_workflow := original["kind"] == workflow_document.KIND:
         now = workflow_document.as_workflow(as_written(job.spec, job.enabled))
         part = workflow_source_text({**now, SOURCE: part})
     else:
-        then = as_written(*_parsed(original, defaults))
+        own, enabled = _parsed(original, defaults)
+        then = as_written(
+            structs.replace(own, written=explicit_field_markers(original, own)), enabled
+        )
         part = with_changes(part, then, as_written(job.spec, job.enabled))
     document = read_object(part)
     if is_workflow:

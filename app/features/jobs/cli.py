@@ -22,7 +22,7 @@ from app.cli.options import (
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.parameter_marks import names_job
 from app.cli.schedules import schedule_fields
-from app.cli.session import REFUSED, connected, for_each, print_notice
+from app.cli.session import REFUSED, connected, for_each
 from app.cli.times import (
     Direction,
     as_rfc3339,
@@ -170,11 +170,6 @@ def create(
             ids = client.jobs.create_batch({"jobs": new_jobs})["ids"]
             jobs = jobs_of(client, ids)
     show(jobs, output, (f"{reference(job)} created ({job['id']})" for job in jobs))
-    if any(
-        not job["enabled"] and "enabled" not in new
-        for job, new in zip(jobs, new_jobs, strict=False)
-    ):
-        print_notice("a job is disabled unless it has enabled: true; run chronosctl job enable JOB")
 
 
 @app.command()

@@ -16,7 +16,8 @@ from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant
 from engine.history.readable import fetch_all
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.explicit_fields import defaulted_fields
+from engine.model.jobs.explicit_fields import has_cronjob_timeout
+from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
 from engine.state.view import View
 from engine.timing.effect import effect_of
@@ -51,8 +52,8 @@ def add_compact_forms(
 
     for job, entry in zip(jobs, listed, strict=True):
         entry["compact"] = compact_document(job, services.gate.jobs.defaults)
-        if defaulted := defaulted_fields(job.spec):
-            entry["defaulted"] = defaulted
+        if has_cronjob_timeout(job.spec):
+            del cast(Document, entry)["timeout"]
         entry["is_in_git"] = repository_of(services.context.view, job) is not None
         if crontab := followed_file(services.context.view, job):
             entry["followed_crontab"] = crontab

@@ -5,7 +5,7 @@ Nothing is written.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any, Final
 
@@ -14,7 +14,7 @@ from starlette.requests import Request
 
 from app.api.deps import actor_of, services_of
 from app.api.fire_times import effect_document, timing_document
-from app.api.merge import differing_fields, merged
+from app.api.merge import changed_values, merged
 from app.node.services import Services
 from app.writes.job_refs import lookup_job
 from app.writes.policies import REQUEST_WARNINGS, PolicyViolationError
@@ -25,7 +25,6 @@ from engine.guard.policy.rules import Violation
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
 from engine.model.jobs.short_form import expanded_patch
-from engine.model.validation.texts import value_at_path
 from engine.timing.effect import effect_of
 
 FIRES: Final = 10
@@ -98,20 +97,8 @@ def _predict_effects(services: Services, before: Job | None, after: Job) -> Docu
         (outcome["cost"],) = services.context.hooks.estimate_costs(
             view, services.history, [(before, after)]
         )
-        outcome["differences"] = _differences(job_document(before), job_document(after))
+        outcome["differences"] = changed_values(job_document(before), job_document(after))
     return outcome
-
-
-def _differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Document]:
-    """List the fields that differ between two job documents, with old and new values."""
-    return [
-        {
-            "field": name,
-            "before": value_at_path(before, name),
-            "after": value_at_path(after, name),
-        }
-        for name in differing_fields(before, after)
-    ]
 
 
 def _name(document: Document) -> str:

@@ -120,7 +120,7 @@ def explain(
 
 
 def _default_zone(schedule: str) -> str:
-    """Return the zone in which `job add` would read words. An expression is in UTC."""
+    """Return the local zone for a schedule in words. An expression is in UTC."""
     from app.config.environment import timezone_variable
     from app.config.machine import machine_timezone
     from engine.timing.schedule_words import is_in_words

@@ -17,8 +17,10 @@ from engine.timing.periods import Covers
 class RetryPolicy(ResponseModel):
     """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
-    max_attempts: NotRequired[Annotated[int, Field(default=3)]]
-    """The number of attempts, including the first, from 1 to 200."""
+    max_attempts: NotRequired[int]
+    """The number of attempts, including the first, from 1 to 200. By default, a request has 3, and
+    a program or workflow has 1.
+    """
     initial_interval: NotRequired[Annotated[str, Field(default="1s")]]
     """The backoff after the first failure. Jitter shortens each backoff by up to half."""
     max_interval: NotRequired[Annotated[str, Field(default="1m")]]
@@ -131,8 +133,10 @@ class JobDocument(ResponseModel):
     """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
-    timezone: NotRequired[Annotated[str, Field(default="UTC")]]
-    """The IANA time zone in which the schedule is evaluated."""
+    timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[
         Annotated[
             Literal["debian", "quartz", "robfig", "kubernetes", "aws"], Field(default="debian")
@@ -154,7 +158,7 @@ class JobDocument(ResponseModel):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -164,7 +168,7 @@ class JobDocument(ResponseModel):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[
@@ -182,22 +186,12 @@ class JobDocument(ResponseModel):
     """The inputs that a run accepts: a list of declarations, or a map of default values."""
     schedule_inputs: NotRequired[Annotated[dict[str, dict[str, Any]], Field(default={})]]
     """Input values for each of the job's schedules, by its expression."""
-    retry_policy: NotRequired[
-        Annotated[
-            RetryPolicy,
-            Field(
-                default={
-                    "max_attempts": 3,
-                    "initial_interval": "1s",
-                    "max_interval": "1m",
-                    "multiplier": 2.0,
-                }
-            ),
-        ]
-    ]
+    retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
-    timeout: NotRequired[Annotated[str, Field(default="5m")]]
-    """The time limit of each attempt."""
+    timeout: NotRequired[str]
+    """The time limit of each attempt. By default, it is 5m for a request, and 24h for a program or
+    workflow.
+    """
     concurrency: NotRequired[
         Annotated[Literal["allow", "forbid", "replace", "queue"], Field(default="forbid")]
     ]
@@ -212,10 +206,6 @@ class JobDocument(ResponseModel):
     """What happens if it is unknown whether an attempt took effect. at_least_once: it is repeated.
     at_most_once: the run ends as unknown. effect_once: it is repeated only if `webhook.status_url`
     reports that the target has not seen it.
-    """
-    repeatable: NotRequired[Annotated[bool, Field(default=False)]]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a repair
-    with `which: all`. It is true for the short form with `command`, unless that sets `guarantee`.
     """
     missed_run_policy: NotRequired[
         Annotated[Literal["ignore", "execute_one", "execute_all"], Field(default="execute_one")]
@@ -236,9 +226,10 @@ class JobDocument(ResponseModel):
     metrics: NotRequired[Annotated[dict[str, str | MetricEntry], Field(default={})]]
     """The job's metrics, by name. A text is a CEL expression that takes the number from each
     response, such as `response.json.count`."""
-    as_cron: NotRequired[Annotated[bool, Field(default=False)]]
+    as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy` while
-    its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may end at a
+    guard. By default it does, unless a label other than `host` selects a pool of workers.
     """
     mail_output: NotRequired[Annotated[bool | str, Field(default=False)]]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -262,10 +253,6 @@ class JobDocument(ResponseModel):
     """
     keep_log: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default value.
-    `config export` writes this list where stating a default would change what the job does.
-    """
     pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[
@@ -284,8 +271,8 @@ class JobDocument(ResponseModel):
     """When in its window the job starts: at a random moment for each fire time (drawn), or at the
     fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
-    enabled: NotRequired[Annotated[bool, Field(default=False)]]
-    """Whether the job runs on its schedule."""
+    enabled: NotRequired[Annotated[bool, Field(default=True)]]
+    """Whether the job runs on its schedule. If it is omitted, a stored job keeps its state."""
 
 
 class Trial(ResponseModel):

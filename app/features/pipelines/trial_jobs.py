@@ -10,7 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from app.cli.documents import FileDocument, is_job, reference, reject_duplicate_jobs
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import JobSpec
 from engine.model.jobs.short_form import refers_to_template
 from engine.model.targets.workflow import INSTANT_STEP_TYPES, WorkflowSteps

@@ -17,6 +17,7 @@ from engine.model.credentials.literal_secrets import redacted_part
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.target_document import recorded_document
 from engine.model.jobs.upgrade_fields import spec_without_upgrade_values, without_upgrade_values
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, PLACEMENT, SECRET, Resource, as_written
@@ -35,8 +36,6 @@ REGION_LOCAL_FIELDS: Final = frozenset(
 """The fields of a job document that differ between regions."""
 INTERNAL_FIELDS: Final = ("id", "written", "ping", "authored_by")
 """The fields of a replicated job document that users neither read nor write."""
-_IS_REPEATABLE: Final = "+repeatable"
-"""Stands for `repeatable: true` in `written`, which is how regions exchange that field."""
 DEFAULT_PLACING: Final = EffectivePlacement()
 """The sharing rule for everything other than jobs."""
 ALL_CLUSTERS: Final = "all_clusters"
@@ -161,10 +160,7 @@ def body_of(resource: ReplicatedDocument) -> Document:
 
 def with_written_fields(document: Document, written: tuple[str, ...]) -> Document:
     """Return a job's document for other regions, with the list of the fields that its user set."""
-    body = {name: value for name, value in document.items() if name != "repeatable"}
-    if document.get("repeatable") and _IS_REPEATABLE not in written:
-        written = (*written, _IS_REPEATABLE)
-    return body | {"written": list(written)} if written else body
+    return document | {"written": list(written)} if written else document
 
 
 def _check_secrets(job: Job, document: Document) -> None:
@@ -180,7 +176,12 @@ def _check_secrets(job: Job, document: Document) -> None:
             "the job is not replicated to other regions because it contains a secret: "
             f"{error.problems[0].field}"
         ) from None
-    spec = structs.replace(spec, written=job.spec.written, has_expressions=job.spec.has_expressions)
+    spec = structs.replace(
+        spec,
+        written=job.spec.written,
+        has_expressions=job.spec.has_expressions,
+        steps=job.spec.steps,
+    )
     if spec != spec_without_upgrade_values(job.spec):
         raise HoldsSecret(
             "the job is not replicated to other regions because its URL or headers contain a secret"
@@ -205,10 +206,7 @@ def calendar_in(body: Document) -> Calendar:
 def job_in(body: Document) -> tuple[Document, tuple[str, ...]]:
     """Split a job that another region sent into its document and its user-set field names."""
     document: dict[str, Any] = {name: value for name, value in body.items() if name != "written"}
-    written = tuple(body.get("written", ()))
-    if _IS_REPEATABLE in written:
-        document["repeatable"] = True
-    return document, written
+    return recorded_document(document), tuple(body.get("written", ()))
 
 
 def matches_key(key: str, body: Document | None) -> bool:

@@ -62,6 +62,8 @@ async def apply_documents(
             row["repeats_secret"] = True
         if dry_run and detail and row["result"] != "unchanged":
             row |= plan.details(index)
+        if row["result"] == "updated" and (changes := plan.changed_values(index)):
+            row["changes"] = changes
         if upgrade := plan.upgrade(index):
             row["upgrade"] = upgrade
         if index in plan.missing:

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from msgspec import structs
 
+from app.api.merge import changed_values
 from app.api.resources import planned_change
 from app.features.resources.separate_kinds import PLANNERS, Change
 from app.features.sql.saved_queries import title_of
@@ -163,6 +164,13 @@ class ApplyPlan:
     def _templates(self) -> list[tuple[str, Template]]:
         changes = (change for change in self._changes.values() if change.result != "unchanged")
         return [change.template for change in changes if change.template]
+
+    def changed_values(self, index: int) -> list[Document]:
+        """Return the values of a stored job that its document changes."""
+        _, before, after = self._jobs.get(index, (None, None, None))
+        if before is None or after is None:
+            return []
+        return changed_values(job_document(before), job_document(after))
 
     def details(self, index: int) -> Document:
         """Return the stored document as `before`, and what would replace it as `after`."""

@@ -33,6 +33,14 @@ class PlannedUpgrade(ResponseModel):
     """The `version` and `changes` of each template version that the upgrade includes."""
 
 
+class ChangedValue(ResponseModel):
+    """A field of a job that applying its document changes, also to a default."""
+
+    field: str
+    before: Any
+    after: Any
+
+
 class AppliedDocument(ResponseModel):
     """The result of applying one job or resource document.
 
@@ -47,6 +55,7 @@ class AppliedDocument(ResponseModel):
     missing: NotRequired[list[str]]
     """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
     upgrade: NotRequired[PlannedUpgrade]
+    changes: NotRequired[list[ChangedValue]]
     before: NotRequired[dict[str, Any] | None]
     after: NotRequired[dict[str, Any] | None]
 

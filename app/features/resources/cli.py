@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import sys
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -78,6 +79,7 @@ _NAME_HELP: Final = "The job or resource, by name or as namespace/name."
 _FILE_HELP: Final = "A YAML or JSON file, a directory of them, or - for standard input."
 
 COMMANDS_SHOWN_MAX: Final = 10
+VALUE_CHARS_MAX: Final = 60
 Kind = Annotated[str, typer.Argument(metavar="KIND", help=_KIND_HELP)]
 Ref = Annotated[str, typer.Argument(metavar="NAME", help=_NAME_HELP, callback=names_job)]
 Refs = Annotated[
@@ -154,7 +156,22 @@ def _result_table(client: ApiClient, entries: list[FileDocument], results: list[
         row | {"command": commands.get(row["name"])} if is_job(row) else row for row in results
     ]
     columns = ("kind", "name", "result", *(["command"] if commands else ()))
-    return rows(shown, columns, whole=["command"], optional=())
+    return [*rows(shown, columns, whole=["command"], optional=()), *_changed_values(results)]
+
+
+def _changed_values(results: list[Any]) -> Iterator[str]:
+    """Yield a line for each value of a job that changes, because a document may not mention it."""
+    for row in results:
+        for change in row.get("changes", ()):
+            values = (_short_value(change[side]) for side in ("before", "after"))
+            yield f"{row['name']}: {change['field']}: {' -> '.join(values)}"
+
+
+def _short_value(value: Any) -> str:
+    if value in (None, "", [], {}):
+        return "(not set)"
+    text = value if isinstance(value, str) and value.isprintable() else json.dumps(value)
+    return text if len(text) <= VALUE_CHARS_MAX else f"{text[:VALUE_CHARS_MAX]}..."
 
 
 def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | None) -> list[str]:

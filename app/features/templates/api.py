@@ -37,7 +37,7 @@ from app.features.templates.api_common import (
 )
 from app.features.templates.check import check_job, run_check
 from app.features.templates.documents import instance_document, template_card, template_detail
-from app.features.templates.instances import job_from_template, template_instance
+from app.features.templates.instances import job_from_template, template_instance, with_default_zone
 from app.features.templates.marketplace import BUILT_IN, CatalogEntry, by_name, find, search
 from app.features.templates.redaction import (
     parse_template_job,
@@ -306,7 +306,8 @@ def _filled(
     services: Services, template: Template, namespace: str, body: Document
 ) -> _RequestedJob:
     given, code = body.get("values") or {}, {"code": body["code"]} if body.get("code") else {}
-    values = validate_template_values(template, given)
+    zone = services.gate.jobs.defaults.timezone
+    values = validate_template_values(template, with_default_zone(template, given, zone))
     check_paths(template, values, has_code=bool(template.code or code))
     document = code | job_from_template(
         template,

@@ -226,11 +226,11 @@ def install(
     version: Version = None,
     code: CodeFolder = None,
     enable: Annotated[
-        bool, typer.Option("--enable", help="Enable the new job immediately.")
-    ] = False,
+        bool, typer.Option("--enable/--no-enable", help="Whether the new job runs on its schedule.")
+    ] = True,
     output: OutputOption = Output.TABLE,
 ) -> None:
-    """Create a job from a template. The job is disabled unless you pass --enable."""
+    """Create a job from a template."""
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
         _add_code(client, request, template, code, dry_run=False)

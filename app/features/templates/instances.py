@@ -54,6 +54,12 @@ def job_from_template(
     return document
 
 
+def with_default_zone(template: Template, given: Any, zone: str) -> Any:
+    """Add a job's usual zone to some values, unless they or the template have chosen one."""
+    is_open = any((each.name, each.default) == ("timezone", "UTC") for each in template.variables)
+    return {"timezone": zone, **given} if is_open and zone and isinstance(given, Mapping) else given
+
+
 def origin_tags(template: Template, values: Mapping[str, Any]) -> dict[str, str]:
     """Return the tags that record which template and values a job was created from.
 

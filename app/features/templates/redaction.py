@@ -9,7 +9,8 @@ from urllib.parse import quote, quote_plus
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.targets import is_login
 from engine.model.templates.template import Template, VariableType

@@ -19,15 +19,16 @@ from app.features.templates.instances import (
     secret_values,
     secrets_to_store,
     template_instance,
+    with_default_zone,
 )
 from app.features.templates.marketplace import Index, find
 from app.features.templates.redaction import parse_template_job, template_secrets
 from app.writes.jobs import TemplateSecrets
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN, is_secret_reference
-from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
-from engine.model.jobs.explicit_fields import is_explicit
-from engine.model.jobs.following import inherited_fields
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import READ_ONLY, job_document, parse_job
+from engine.model.jobs.following import inherited_fields, lacks_own_schedule
 from engine.model.jobs.image_form import IMAGE_FIELDS, target_in_image
 from engine.model.jobs.job import (
     COMMAND,
@@ -38,7 +39,7 @@ from engine.model.jobs.job import (
     JobSpec,
     unsaved_job,
 )
-from engine.model.jobs.short_form import expanded_patch, lacks_own_schedule
+from engine.model.jobs.short_form import expanded_patch
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import check_paths, validate_template_values
 from engine.model.templates.template_rendering import placeholders
@@ -67,6 +68,10 @@ def fill_template(
     namespace = str(document.get("namespace") or (stored.namespace if stored else "default"))
     template = _referenced_template(index, document, namespace)
     given = document.get("values") or {}
+    if not (document.get("timezone") or lacks_own_schedule(document)):
+        given = with_default_zone(
+            template, given, stored.spec.timezone if stored else defaults.timezone
+        )
     kept = _kept_values(index, template, given, stored)
     values = validate_template_values(template, {**given, **kept} if kept else given)
     if template.code and "code" in document:
@@ -74,7 +79,6 @@ def fill_template(
     check_paths(template, values, has_code=bool(template.code or document.get("code")))
 
     rendered = job_from_template(template, values, namespace=namespace)
-    rendered.setdefault("enabled", True)
     if stored:
         rendered |= {"name": stored.name, "enabled": stored.enabled}
     if any(document.get(name) is not None for name in IMAGE_FIELDS):
@@ -188,6 +192,8 @@ def _reference(template: Template, job: Job) -> Document:
     document |= {"template": template.ref, "version": template.version}
     if shown_values:
         document["values"] = shown_values
+    if not (job.spec.follows_upstream or "timezone" in shown_values):
+        document["timezone"] = job.spec.timezone  # another cluster may have another default
     if job.spec.code and not template.code:  # relative paths need it
         document["code"] = job_document(job)["code"]
     is_moved_to_image = job.spec.runs_in_image and COMMAND in template.job.get("dispatch", {})
@@ -195,10 +201,6 @@ def _reference(template: Template, job: Job) -> Document:
         options = job.spec.target.options
         document["image"] = options.get("image")
         document |= {job.spec.protocol: options["connection"]} if "connection" in options else {}
-    # A stated policy retries more responses, even if it has the default values.
-    has_own_policy = is_explicit(job.spec, "retry_policy") and "retry_policy" not in template.job
-    if job.spec.calls_a_url and has_own_policy:
-        document["retry_policy"] = {"max_attempts": job.spec.retry_policy.max_attempts}
     return document if job.enabled else document | {"enabled": False}
 
 

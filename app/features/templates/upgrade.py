@@ -43,7 +43,8 @@ from engine.model.credentials.redaction import (
     redacted_url,
 )
 from engine.model.jobs.code import code_document
-from engine.model.jobs.document import Defaults, job_document
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import job_document
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import TEMPLATE_TAGS, Document, Job, WebhookAuth
 from engine.model.jobs.target_document import auth_document

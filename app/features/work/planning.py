@@ -39,7 +39,7 @@ from engine.model.jobs.requirements import (
     judge_repair,
 )
 from engine.model.runs.context import RunContext, Trigger, first_context
-from engine.model.runs.execution import AttemptOutcome, Status
+from engine.model.runs.execution import Status
 from engine.model.runs.inputs import takes_values
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
@@ -435,17 +435,7 @@ class RepairPlanner:
                 [job],
                 not {work.status, work.with_stand_in().status} <= {Status.FAILED, Status.SKIPPED},
             )
-        if self._is_redone(work) or (job.spec.repeatable and self._timed_out(work)):
-            senders = [sender for sender in senders if not sender.spec.repeatable]
         return had_effect and any(sender.spec.has_at_most_once_request for sender in senders)
-
-    def _timed_out(self, work: WorkRecord) -> bool:
-        """Return whether some work is unknown only because its last attempt timed out."""
-        if work.status is not Status.UNKNOWN or work.stand_in:
-            return False
-        run = self._queries.execution(work.run)
-        attempts = run["attempts_detail"] if run else []
-        return bool(attempts) and attempts[-1]["outcome"] == AttemptOutcome.TIMEOUT
 
     def _with_checkpoint(
         self, job: Job, work: WorkRecord, item: RepairItem

@@ -271,6 +271,7 @@ class AppliedDocument(TypedDict):
     missing: NotRequired[list[str]]
     """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
     upgrade: NotRequired[PlannedUpgrade]
+    changes: NotRequired[list[ChangedValue]]
     before: NotRequired[dict[str, Any] | None]
     after: NotRequired[dict[str, Any] | None]
 
@@ -1789,6 +1790,14 @@ class ChangedLine(TypedDict):
     attempt: int
 
 
+class ChangedValue(TypedDict):
+    """A field of a job that applying its document changes, also to a default."""
+
+    field: str
+    before: Any
+    after: Any
+
+
 class Channel(TypedDict):
     """A destination for notifications, such as email, Slack or PagerDuty."""
 
@@ -2293,7 +2302,9 @@ class Command(TypedDict):
     input: NotRequired[str]
     """The command's standard input."""
     shell: NotRequired[str]
-    """The shell that runs the command, invoked with -c."""
+    """The shell that runs the command, invoked with -c and no other option. By default, it is
+    Bash with -e and pipefail, or sh -e on a machine without Bash.
+    """
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
@@ -3381,7 +3392,9 @@ class EditedJob(TypedDict):
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
-    """The IANA time zone in which the schedule is evaluated."""
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -3399,7 +3412,7 @@ class EditedJob(TypedDict):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -3409,7 +3422,7 @@ class EditedJob(TypedDict):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -3421,7 +3434,9 @@ class EditedJob(TypedDict):
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
-    """The time limit of each attempt."""
+    """The time limit of each attempt. By default, it is 5m for a request, and 24h for a program
+    or workflow.
+    """
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
     it is skipped. replace: it cancels the earlier run. queue: it waits.
@@ -3430,11 +3445,6 @@ class EditedJob(TypedDict):
     """What happens if it is unknown whether an attempt took effect. at_least_once: it is
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
-    """
-    repeatable: NotRequired[bool]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
-    repair with `which: all`. It is true for the short form with `command`, unless that sets
-    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -3456,7 +3466,9 @@ class EditedJob(TypedDict):
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
-    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    while its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may
+    end at a guard. By default it does, unless a label other than `host` selects a pool of
+    workers.
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -3481,11 +3493,6 @@ class EditedJob(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default
-    value. `config export` writes this list where stating a default would change what the job
-    does.
-    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -3503,7 +3510,7 @@ class EditedJob(TypedDict):
     the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
-    """Whether the job runs on its schedule."""
+    """Whether the job runs on its schedule. If it is omitted, a stored job keeps its state."""
     id: str
     version: int
     created_at: str
@@ -5008,7 +5015,9 @@ class Job(TypedDict):
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
-    """The IANA time zone in which the schedule is evaluated."""
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -5026,7 +5035,7 @@ class Job(TypedDict):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -5036,7 +5045,7 @@ class Job(TypedDict):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -5048,7 +5057,9 @@ class Job(TypedDict):
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
-    """The time limit of each attempt."""
+    """The time limit of each attempt. By default, it is 5m for a request, and 24h for a program
+    or workflow.
+    """
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
     it is skipped. replace: it cancels the earlier run. queue: it waits.
@@ -5057,11 +5068,6 @@ class Job(TypedDict):
     """What happens if it is unknown whether an attempt took effect. at_least_once: it is
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
-    """
-    repeatable: NotRequired[bool]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
-    repair with `which: all`. It is true for the short form with `command`, unless that sets
-    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -5083,7 +5089,9 @@ class Job(TypedDict):
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
-    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    while its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may
+    end at a guard. By default it does, unless a label other than `host` selects a pool of
+    workers.
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -5108,11 +5116,6 @@ class Job(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default
-    value. `config export` writes this list where stating a default would change what the job
-    does.
-    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5130,7 +5133,7 @@ class Job(TypedDict):
     the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
-    """Whether the job runs on its schedule."""
+    """Whether the job runs on its schedule. If it is omitted, a stored job keeps its state."""
     id: str
     version: int
     created_at: str
@@ -5222,7 +5225,9 @@ class JobDocument(TypedDict):
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
-    """The IANA time zone in which the schedule is evaluated."""
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -5240,7 +5245,7 @@ class JobDocument(TypedDict):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -5250,7 +5255,7 @@ class JobDocument(TypedDict):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -5262,7 +5267,9 @@ class JobDocument(TypedDict):
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
-    """The time limit of each attempt."""
+    """The time limit of each attempt. By default, it is 5m for a request, and 24h for a program
+    or workflow.
+    """
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
     it is skipped. replace: it cancels the earlier run. queue: it waits.
@@ -5271,11 +5278,6 @@ class JobDocument(TypedDict):
     """What happens if it is unknown whether an attempt took effect. at_least_once: it is
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
-    """
-    repeatable: NotRequired[bool]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
-    repair with `which: all`. It is true for the short form with `command`, unless that sets
-    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -5297,7 +5299,9 @@ class JobDocument(TypedDict):
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
-    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    while its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may
+    end at a guard. By default it does, unless a label other than `host` selects a pool of
+    workers.
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -5322,11 +5326,6 @@ class JobDocument(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default
-    value. `config export` writes this list where stating a default would change what the job
-    does.
-    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5344,7 +5343,7 @@ class JobDocument(TypedDict):
     the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
-    """Whether the job runs on its schedule."""
+    """Whether the job runs on its schedule. If it is omitted, a stored job keeps its state."""
 
 
 class JobDocumentPatch(TypedDict):
@@ -5383,7 +5382,6 @@ class JobDocumentPatch(TypedDict):
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"] | None]
-    repeatable: NotRequired[bool | None]
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"] | None]
     catch_up_window: NotRequired[str | None]
     tags: NotRequired[dict[str, str | None] | None]
@@ -5400,7 +5398,6 @@ class JobDocumentPatch(TypedDict):
     code: NotRequired[CodeReferencePatch | None]
     fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
-    defaulted: NotRequired[list[str] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
@@ -5454,7 +5451,9 @@ class JobOptions(TypedDict):
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
-    """The IANA time zone in which the schedule is evaluated."""
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -5472,7 +5471,7 @@ class JobOptions(TypedDict):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -5482,7 +5481,7 @@ class JobOptions(TypedDict):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
     """The inputs that a run accepts: a list of declarations, or a map of default values."""
     schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
@@ -5497,11 +5496,6 @@ class JobOptions(TypedDict):
     """What happens if it is unknown whether an attempt took effect. at_least_once: it is
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
-    """
-    repeatable: NotRequired[bool]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
-    repair with `which: all`. It is true for the short form with `command`, unless that sets
-    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -5521,7 +5515,9 @@ class JobOptions(TypedDict):
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
-    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    while its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may
+    end at a guard. By default it does, unless a label other than `host` selects a pool of
+    workers.
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -5546,11 +5542,6 @@ class JobOptions(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default
-    value. `config export` writes this list where stating a default would change what the job
-    does.
-    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -6150,7 +6141,9 @@ class ListedJob(TypedDict):
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
-    """The IANA time zone in which the schedule is evaluated."""
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -6168,7 +6161,7 @@ class ListedJob(TypedDict):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -6178,7 +6171,7 @@ class ListedJob(TypedDict):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -6190,7 +6183,9 @@ class ListedJob(TypedDict):
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
-    """The time limit of each attempt."""
+    """The time limit of each attempt. By default, it is 5m for a request, and 24h for a program
+    or workflow.
+    """
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
     it is skipped. replace: it cancels the earlier run. queue: it waits.
@@ -6199,11 +6194,6 @@ class ListedJob(TypedDict):
     """What happens if it is unknown whether an attempt took effect. at_least_once: it is
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
-    """
-    repeatable: NotRequired[bool]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
-    repair with `which: all`. It is true for the short form with `command`, unless that sets
-    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -6225,7 +6215,9 @@ class ListedJob(TypedDict):
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
-    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    while its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may
+    end at a guard. By default it does, unless a label other than `host` selects a pool of
+    workers.
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -6250,11 +6242,6 @@ class ListedJob(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default
-    value. `config export` writes this list where stating a default would change what the job
-    does.
-    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -6272,7 +6259,7 @@ class ListedJob(TypedDict):
     the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
-    """Whether the job runs on its schedule."""
+    """Whether the job runs on its schedule. If it is omitted, a stored job keeps its state."""
     id: str
     version: int
     created_at: str
@@ -9802,7 +9789,9 @@ class RetryPolicy(TypedDict):
     """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
     max_attempts: NotRequired[int]
-    """The number of attempts, including the first, from 1 to 200."""
+    """The number of attempts, including the first, from 1 to 200. By default, a request has 3,
+    and a program or workflow has 1.
+    """
     initial_interval: NotRequired[str]
     """The backoff after the first failure. Jitter shortens each backoff by up to half."""
     max_interval: NotRequired[str]
@@ -11078,7 +11067,9 @@ class Ssh(TypedDict):
     input: NotRequired[str]
     """The command's standard input."""
     shell: NotRequired[str]
-    """The shell that runs the command, invoked with -c."""
+    """The shell that runs the command, invoked with -c and no other option. By default, it is
+    Bash with -e and pipefail, or sh -e on a machine without Bash.
+    """
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
@@ -12930,6 +12921,8 @@ class WhoAmI(TypedDict):
     name: str
     home_namespace: NotRequired[str]
     """The namespace that clients use if none is given: the caller's only one, or `default`."""
+    timezone: str
+    """The time zone of a new job that names none."""
     permissions: dict[str, Where]
 
 
@@ -13170,7 +13163,9 @@ class Workflow(TypedDict):
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
-    """The IANA time zone in which the schedule is evaluated."""
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -13188,7 +13183,7 @@ class Workflow(TypedDict):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -13198,7 +13193,7 @@ class Workflow(TypedDict):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -13210,7 +13205,9 @@ class Workflow(TypedDict):
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
-    """The time limit of each attempt."""
+    """The time limit of each attempt. By default, it is 5m for a request, and 24h for a program
+    or workflow.
+    """
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
     it is skipped. replace: it cancels the earlier run. queue: it waits.
@@ -13219,11 +13216,6 @@ class Workflow(TypedDict):
     """What happens if it is unknown whether an attempt took effect. at_least_once: it is
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
-    """
-    repeatable: NotRequired[bool]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
-    repair with `which: all`. It is true for the short form with `command`, unless that sets
-    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -13245,7 +13237,9 @@ class Workflow(TypedDict):
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
-    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    while its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may
+    end at a guard. By default it does, unless a label other than `host` selects a pool of
+    workers.
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -13270,11 +13264,6 @@ class Workflow(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default
-    value. `config export` writes this list where stating a default would change what the job
-    does.
-    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -13292,7 +13281,7 @@ class Workflow(TypedDict):
     the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
-    """Whether the job runs on its schedule."""
+    """Whether the job runs on its schedule. If it is omitted, a stored job keeps its state."""
     id: str
     version: int
     created_at: str
@@ -13366,7 +13355,9 @@ class WorkflowDocument(TypedDict):
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
-    """The IANA time zone in which the schedule is evaluated."""
+    """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
+    cluster's, and a stored one keeps its own.
+    """
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -13384,7 +13375,7 @@ class WorkflowDocument(TypedDict):
     schedule_seed: NotRequired[str]
     """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
-    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
     """With `command`, the label `host` of the worker that runs it."""
     image: NotRequired[str]
@@ -13394,7 +13385,7 @@ class WorkflowDocument(TypedDict):
     kubernetes: NotRequired[str | dict[str, Any]]
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
-    """Short for `webhook.url`. The job is enabled."""
+    """Short for `webhook.url`."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -13416,11 +13407,6 @@ class WorkflowDocument(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
-    repeatable: NotRequired[bool]
-    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
-    repair with `which: all`. It is true for the short form with `command`, unless that sets
-    `guarantee`.
-    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -13441,7 +13427,9 @@ class WorkflowDocument(TypedDict):
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
-    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    while its worker is away, runs `@reboot` at that machine's boot, and with a `shell` may
+    end at a guard. By default it does, unless a label other than `host` selects a pool of
+    workers.
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
@@ -13466,11 +13454,6 @@ class WorkflowDocument(TypedDict):
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    defaulted: NotRequired[list[str]]
-    """Which of `retry_policy` and `timeout` count as omitted while they have their default
-    value. `config export` writes this list where stating a default would change what the job
-    does.
-    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -13488,7 +13471,7 @@ class WorkflowDocument(TypedDict):
     the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
-    """Whether the job runs on its schedule."""
+    """Whether the job runs on its schedule. If it is omitted, a stored job keeps its state."""
     kind: NotRequired[Literal["workflow"]]
     variables: NotRequired[dict[str, Any]]
     """Variables that are available to all steps."""
@@ -13545,7 +13528,6 @@ class WorkflowDocumentPatch(TypedDict):
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"] | None]
-    repeatable: NotRequired[bool | None]
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"] | None]
     catch_up_window: NotRequired[str | None]
     tags: NotRequired[dict[str, str | None] | None]
@@ -13562,7 +13544,6 @@ class WorkflowDocumentPatch(TypedDict):
     code: NotRequired[CodeReferencePatch | None]
     fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
-    defaulted: NotRequired[list[str] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]

@@ -36,12 +36,14 @@ _SHELLS: Final = ("/sh", "/bash", "/dash", "/ash", "/ksh", "/zsh")
 def with_marked_guards(options: dict[str, Any], *, is_conditional: bool = False) -> dict[str, Any]:
     """Return a command's options, with its guards and conditions given their own statuses.
 
-    >>> with_marked_guards({"run": "test -x sync && sync"})
-    {'run': '{ test -x sync  || (exit 199); } && sync'}
-    >>> with_marked_guards({"run": "flock -n lock sync"}, is_conditional=True)
-    {'run': 'flock -E 198 -n lock sync'}
+    >>> with_marked_guards({"run": "test -x sync && sync", "shell": "/bin/sh"})["run"]
+    '{ test -x sync  || (exit 199); } && sync'
+    >>> with_marked_guards({"run": "flock -n lock sync"}, is_conditional=True)["run"]
+    'flock -E 198 -n lock sync'
     """
-    if not options.get("shell", "/bin/sh").endswith(_SHELLS):
+    # In the default shell, any failure counts unless the command says that it is conditional.
+    shell = options.get("shell") or ("/bash" if is_conditional else "")
+    if not shell.endswith(_SHELLS):
         return options
     marked, rest = "", options["run"]
     while leading := _GUARD.match(rest) or (re.match(_CHECK, rest) if is_conditional else None):

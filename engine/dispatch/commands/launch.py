@@ -14,12 +14,12 @@ from typing import Final, NamedTuple
 
 from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.order import DEFAULT_VARIABLES, CommandSettings, Order
+from engine.dispatch.commands.shells import interpreter_of, local_shell
 from engine.dispatch.commands.shim import FIRST_FILE
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.command import Command
-from engine.model.targets.shell_command import Line
+from engine.model.targets.shell_command import POSIX_SHELL
 
-SHELL: Final = "/bin/sh"
 PATH: Final = "/usr/bin:/bin"
 """The default PATH, which is the same as in Debian's cron."""
 _SYSTEM_ENV_FILES: Final = ("etc/environment", "etc/default/locale")
@@ -29,10 +29,6 @@ _NEEDS_DESCRIPTOR: Final = re.compile(
     r"[/ ](?:(?:a|ba|da|k|z)?sh|setpriv|runuser|gosu|su-exec)(?: |$)"
 )
 """Shells, whose scripts may run "$0" after their end, and programs that change the user."""
-_SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
-"""Matches a shebang line: an interpreter and, as on Linux, at most one argument."""
-_SEVERAL_WORDS: Final = re.compile(r"\S*/((ba|da|k|z)?sh [-+]|env \w)")
-"""Matches the shebang lines that could only fail if several words were one argument."""
 
 # A node has a high open-file limit, which breaks programs that use `select`.
 _LIMIT_OPEN_FILES: Final = "ulimit -S -n 1024 2>/dev/null; "
@@ -131,19 +127,19 @@ def account_of(user: str, settings: CommandSettings) -> Account:
 
 
 def host_launch(order: Order, command: Command, account: Account, output_file: str) -> Launch:
-    """Prepare a command to run directly on the host, as cron would run it.
+    """Prepare a command to run directly on the host, in the environment that cron gives it.
 
     Raises:
         Refused: the shell does not exist.
     """
-    if not os.access(command.shell, os.X_OK):
+    if command.shell and not os.access(command.shell, os.X_OK):
         raise Refused(f"the shell {command.shell} is missing or not executable on this machine")
     environment = command_environment(order, command, account, output_file)
     script = START_IN_DIRECTORY if command.directory else START_IN_HOME
     folder = command.directory or environment["HOME"]
-    start = [SHELL, "-c", script, "chronos", folder]
+    start = [POSIX_SHELL, "-c", script, "chronos", folder]
     launch = Launch(
-        [*start, command.shell, "-c", command.script],
+        [*start, *local_shell(command), "-c", command.script],
         environment,
         account,
         order.grace_s,
@@ -185,19 +181,11 @@ def _save_script(script: bytes, account: Account) -> Path:
     return path
 
 
-def interpreter_of(command: Line) -> list[str]:
-    """Return a script's shebang program and arguments, unless the job sets another shell."""
-    shebang = _SHEBANG.match(command.run) if command.shell == SHELL else None
-    words = [*filter(None, shebang.groups())] if shebang else []
-    line = " ".join(words)
-    return line.split() if _SEVERAL_WORDS.match(line) else words
-
-
 def command_environment(
     order: Order, command: Command, account: Account, output_file: str
 ) -> dict[str, str]:
     """Return the environment variables for a command whose secrets are already resolved."""
-    usual = {"SHELL": command.shell, "PATH": PATH, "HOME": account.home}
+    usual = {"SHELL": command.shell or POSIX_SHELL, "PATH": PATH, "HOME": account.home}
     return {
         **DEFAULT_VARIABLES,
         **system_environment(),

@@ -23,7 +23,7 @@ from engine.dispatch.http.response_headers import (
 from engine.dispatch.response_capture import http_response, with_response
 from engine.dispatch.timeout_text import within_timeout
 from engine.model.credentials.redaction import redacted_url
-from engine.model.jobs.job import NO_RETRY_POLICY, Job
+from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import Step, opening_steps
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 from engine.model.runs.http_errors import status_error
@@ -127,8 +127,7 @@ def attempt_result(
         if codes := prepared.webhook.retry_codes:
             retry_after_us = retry_after_us if succeeded(code, codes) else None
         elif not retry_after_us and code in PERMANENT_STATUS_CODES:
-            # A job with its own retry policy is retried by that policy, whatever the status code.
-            retry_after_us = None if NO_RETRY_POLICY in request.job.spec.written else 0
+            retry_after_us = None
     lease: Lease | UnsetType = UNSET
     is_ambiguous = fault is not None and code != 0  # the response was cut short
     if prepared.webhook.accepted is not None:

@@ -23,6 +23,7 @@ from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.order import LeaseEnd, UpstreamFile
 from engine.dispatch.commands.outages import despite_outages
 from engine.dispatch.commands.runner import CommandRunner
+from engine.dispatch.commands.shells import closed_pipe_hint
 from engine.dispatch.commands.workspace import ContentSource, Workspaces
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.http.prepared import BODY_SHOWN
@@ -191,6 +192,8 @@ def result_of_run(
             if is_harmless:
                 command = command.model_copy(update={"success_codes": (0, 1)})
     status = _status(ran)
+    if not (ran.hint or command.shell):
+        ran = structs.replace(ran, hint=closed_pipe_hint(command.run, status, ran.output))
     error = error_of(ran, command.success_codes, order.timeout_us)
     if storage_error := ran.storage_error or ran.report.withheld_text:
         if error:

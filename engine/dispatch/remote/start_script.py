@@ -12,8 +12,8 @@ from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, version
 from typing import Final
 
-from engine.dispatch.commands.launch import interpreter_of
 from engine.dispatch.commands.outages import WAIT_S_MAX
+from engine.dispatch.commands.shells import interpreter_of, remote_shell
 from engine.dispatch.commands.workspace import CODE_VARIABLE, notebook_command
 from engine.files.code_archive import LOCK, import_folders
 from engine.files.uv import OUTAGE_PHRASES
@@ -145,7 +145,9 @@ def start_script(
     if directory := command.directory or (f"{ROOT}/{code}" if code else ""):
         problem = shlex.quote(f"the image has no directory {directory}")
         main.append(f"cd {shlex.quote(directory)} || fail {problem}\n")
-    main.append(f"exec {shlex.join(interpreter_of(command) or [command.shell])} {ROOT}/{COMMAND}\n")
+    main.append(
+        f"exec {shlex.join(interpreter_of(command) or remote_shell(command))} {ROOT}/{COMMAND}\n"
+    )
     return "".join(
         [
             *(_HEAD, *exports, "main() {\n", *main, "}\n"),

@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from copy import copy
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import Any
 
 from msgspec import structs
@@ -30,8 +30,9 @@ from engine.model.expressions.expression import expressions_in, is_path
 from engine.model.jobs.code import code_document, read_code
 from engine.model.jobs.coverage import with_covers
 from engine.model.jobs.declared_inputs import input_document
+from engine.model.jobs.defaults import BUILT_IN, Defaults, defaults_for, retry_policy_document
 from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
-from engine.model.jobs.following import with_timing_of
+from engine.model.jobs.following import lacks_own_schedule, with_timing_of
 from engine.model.jobs.image_form import ENGINES
 from engine.model.jobs.job import (
     COMMAND,
@@ -53,12 +54,10 @@ from engine.model.jobs.job import (
     WhenFull,
     WindowStart,
 )
-from engine.model.jobs.pipelines import pipeline_file
 from engine.model.jobs.region_config import read_region_config, region_config_document
-from engine.model.jobs.short_form import expanded, lacks_own_schedule, refers_to_template
+from engine.model.jobs.short_form import expanded, refers_to_template
 from engine.model.jobs.target_document import read_target, target_document
 from engine.model.jobs.upgrade_fields import with_upgrade_fields
-from engine.model.machine import Machine
 from engine.model.runs.inputs import evaluates_expressions, run_values_read
 from engine.model.validation.reader import NAME, Reader, shown
 from engine.model.validation.texts import texts_in, webhook_texts
@@ -71,14 +70,12 @@ from engine.timing.parse import MANUALLY, Timing, is_reboot, schedule_of
 from engine.timing.schedule import Schedule
 from engine.timing.schedule_words import dialect_conflict, is_in_words, read_schedule
 
-NO_RETRIES = RetryPolicy(max_attempts=1)
 FAILURES_MAX = 100_000
 MULTIPLIER_MAX = 10.0
 RECIPIENTS = re.compile(r"[\w.+%=/'@ ,-]{1,1000}", re.ASCII)
 
 READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
-DEFAULTABLE = ("retry_policy", "timeout")
-"""The fields whose default value has another effect on some jobs if their document states it."""
+_REMOVED_FIELDS = ("compatibility", "defaulted", "repeatable")
 _COMMAND_OPTIONS = ("user", "env", "directory", "shell", "mode", "labels")
 _READ_ONLY_EXTRA = (
     "last_status",
@@ -93,24 +90,8 @@ _READ_ONLY_EXTRA = (
 )
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Defaults:
-    """Default values for fields that a job document omits, from the node's configuration."""
-
-    timeout_us: int = 300_000_000
-    missed_run_policy: MissedRunPolicy = MissedRunPolicy.EXECUTE_ONE
-    retry_policy: RetryPolicy = field(default_factory=RetryPolicy)
-    report_kinds: tuple[str, ...] = ()
-    """The kinds of reports that a job may request. If empty, any kind is allowed."""
-    machine: Machine | None = None
-    """The modes and users of the commands that this node runs itself, if they are known."""
-
-
-_BUILT_IN = Defaults()
-
-
 def parse_job(
-    document: Mapping[str, Any], stored: Job | None = None, defaults: Defaults = _BUILT_IN
+    document: Mapping[str, Any], stored: Job | None = None, defaults: Defaults = BUILT_IN
 ) -> tuple[JobSpec, bool]:
     """Validate a job document, and return its spec and whether it is enabled.
 
@@ -126,8 +107,9 @@ def parse_job(
         hint = "create the job with chronosctl apply, or with the API for jobs"
         raise InvalidDocument([Problem("template", "cannot be used here", hint)])
     problems: list[Problem] = []
+    zone = stored.spec.timezone if stored else defaults.timezone or "UTC"
     document = _with_schedule_expression(document, stored, problems)
-    reader = Reader(expanded(document, enabled=stored is None or stored.enabled), "", problems)
+    reader = Reader(expanded(document), "", problems)
     name = reader.text("name", stored.name if stored else "")
     if not NAME.match(name) and not any(p.field == "name" for p in problems):
         reason = f"{shown(name)} is not a name" if name else "is missing"
@@ -140,7 +122,7 @@ def parse_job(
             "namespace", f"{shown(namespace)} is not a name", "letters, digits, . _ -"
         )
     is_follower = lacks_own_schedule(document)
-    timed = _timing_spec(reader, stored.id if stored else "", is_follower=is_follower)
+    timed = _timing_spec(reader, stored.id if stored else "", zone, is_follower=is_follower)
     webhook, report, target = read_target(reader, stored, defaults.report_kinds, namespace)
     guarantee = reader.choice("guarantee", Guarantee, Guarantee.AT_LEAST_ONCE)
     calls = bool(webhook.url or webhook.connection)
@@ -153,10 +135,8 @@ def parse_job(
             "effect_once works only with a webhook target",
             "at_least_once, at_most_once",
         )
-    is_workflow = target is not None and target.protocol == WORKFLOW
-    retries, timeout_us = defaults.retry_policy, defaults.timeout_us
-    if is_workflow:  # its steps have their own
-        retries, timeout_us = NO_RETRIES, limits.CALL_TIMEOUT.maximum
+    protocol, options = (target.protocol, target.options) if target else ("http", {})
+    usual = defaults_for(protocol, options, defaults, has_periods=bool(timed.covers) or is_follower)
     spec = structs.replace(
         timed,
         guarantee=guarantee,
@@ -168,11 +148,13 @@ def parse_job(
         has_escapes=has_escapes(texts_in(target.options) if target else webhook_texts(webhook)),
         report=report,
         target=target,
-        retry_policy=_retry_policy(reader, retries),
-        timeout_us=reader.duration("timeout", timeout_us, low=1000, high=timeout_us_max(target)),
-        concurrency=reader.choice("concurrency", Concurrency, Concurrency.FORBID),
+        retry_policy=_retry_policy(reader, usual.retry_policy),
+        timeout_us=reader.duration(
+            "timeout", usual.timeout_us, low=1000, high=timeout_us_max(target)
+        ),
+        concurrency=reader.choice("concurrency", Concurrency, usual.concurrency),
         missed_run_policy=reader.choice(
-            "missed_run_policy", MissedRunPolicy, defaults.missed_run_policy
+            "missed_run_policy", MissedRunPolicy, usual.missed_run_policy
         ),
         catch_up_us=_catch_up(reader),
         tags=reader.strings("tags", stored=stored.spec.tags if stored else {}),
@@ -185,7 +167,7 @@ def parse_job(
         dependencies=read_dependencies(reader, namespace, name),
         region_config=read_region_config(reader),
         schedule_seed=(stored.spec if stored else timed).schedule_seed,
-        as_cron=reader.flag("as_cron", False),
+        as_cron=reader.flag("as_cron", usual.as_cron),
         mail_output=_mail_output(reader),
         keep_log=reader.flag("keep_log", False),
         follows_upstream=reader.flag("follows_upstream", False) or is_follower,
@@ -230,8 +212,11 @@ def parse_job(
     if (former := reader.text("renamed_from")) and not NAME.match(former):
         hint = "the job's former name, without its namespace"
         reader.add_problem("renamed_from", f"{shown(former)} is not a name", hint)
-    _check_defaulted(reader)
-    enabled = reader.flag("enabled", stored.enabled if stored else bool(pipeline_file(spec)))
+    for removed in _REMOVED_FIELDS:
+        if reader.take(removed) is not None:
+            hint = "remove it; the changelog says what replaces it"
+            reader.add_problem(removed, "is no longer a field of a job", hint)
+    enabled = reader.flag("enabled", stored.enabled if stored else True)
     is_command = target is not None and target.protocol == COMMAND
     misplaced = [key for key in _COMMAND_OPTIONS if is_command and key in document]
     for key in misplaced:
@@ -289,13 +274,6 @@ def _as_follower(
     return structs.replace(with_timing_of(spec, stored.spec), covers=covers)
 
 
-def _check_defaulted(reader: Reader) -> None:
-    names = reader.take("defaulted") or []
-    if not isinstance(names, list) or any(name not in DEFAULTABLE for name in names):
-        hint = f"list only {' and '.join(DEFAULTABLE)}, or remove the field"
-        reader.add_problem("defaulted", f"{shown(names)} is not a list of such fields", hint)
-
-
 def _metrics_document(spec: JobSpec) -> dict[str, Any]:
     from engine.model.jobs.metrics import metrics_document  # few jobs have any
 
@@ -306,7 +284,7 @@ def _with_steps(
     spec: JobSpec, target: Target, defaults: Defaults, problems: list[Problem]
 ) -> JobSpec:
     """Return a workflow's spec with its steps' requests and all secrets that they refer to."""
-    usual = replace(defaults, report_kinds=())
+    usual = replace(defaults, report_kinds=(), timezone="")
     try:
         steps = read_steps(
             spec, target, lambda step_document: parse_job(step_document, None, usual)[0]
@@ -394,10 +372,10 @@ def document_timing(document: Mapping[str, Any]) -> JobSpec:
     return spec
 
 
-def _timing(reader: Reader) -> Timing:
+def _timing(reader: Reader, zone: str = "UTC") -> Timing:
     return Timing(
         text=reader.text("schedule"),
-        timezone=reader.text("timezone", "UTC") or "UTC",
+        timezone=reader.text("timezone") or zone,
         dialect=reader.choice("dialect", Dialect, Dialect.DEBIAN),
         dst=reader.choice("dst", DstPolicy, DstPolicy.DEBIAN),
         starts_us=reader.moment("starts_at"),
@@ -406,8 +384,10 @@ def _timing(reader: Reader) -> Timing:
     )
 
 
-def _timing_spec(reader: Reader, key: str, *, is_follower: bool = False) -> JobSpec:
-    timing, calendar = _timing(reader), _calendar(reader)
+def _timing_spec(
+    reader: Reader, key: str, zone: str = "UTC", *, is_follower: bool = False
+) -> JobSpec:
+    timing, calendar = _timing(reader, zone), _calendar(reader)
     if is_follower and not timing.text:
         timing = timing._replace(text=MANUALLY)
     if calendar and is_reboot(timing.text):
@@ -552,7 +532,6 @@ def job_document(
         "timeout": format_duration(spec.timeout_us),
         "concurrency": str(spec.concurrency),
         "guarantee": str(spec.guarantee),
-        **({"repeatable": True} if spec.repeatable else {}),
         "missed_run_policy": str(spec.missed_run_policy),
         "catch_up_window": None if spec.catch_up_us is None else format_duration(spec.catch_up_us),
         "tags": dict(spec.tags),
@@ -569,7 +548,7 @@ def job_document(
         **({"pause_after_failures": limit} if (limit := spec.pause_after_failures) else {}),
         **({"success_condition": spec.success_condition} if spec.success_condition else {}),
         **({"metrics": _metrics_document(spec)} if spec.metrics or spec.goals else {}),
-        **({"as_cron": True} if spec.as_cron else {}),
+        **({"as_cron": spec.as_cron} if spec.as_cron or spec.protocol == COMMAND else {}),
         **({"mail_output": spec.mail_output} if spec.mail_output else {}),
         **({"schedule_seed": spec.schedule_seed} if spec.schedule_seed else {}),
         **({"separate_streams": True} if spec.separate_streams else {}),
@@ -585,16 +564,6 @@ def job_document(
         "updated_by": job.updated_by,
         "next_run": rfc3339(next_us),
         "last_run": rfc3339(last_us),
-    }
-
-
-def retry_policy_document(policy: RetryPolicy) -> Document:
-    """Return a retry policy as it is written in a job document."""
-    return {
-        "max_attempts": policy.max_attempts,
-        "initial_interval": format_duration(policy.initial_interval_us),
-        "max_interval": format_duration(policy.max_interval_us),
-        "multiplier": policy.multiplier,
     }
 
 

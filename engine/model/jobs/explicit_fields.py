@@ -2,11 +2,10 @@
 
 A job stores values, not its original text. A value that differs from the default counts as set by
 the user. `JobSpec.written` lists the exceptions by field path: a plain path if the user wrote the
-default value, and a path prefixed with `-` if the value came from a node's settings.
+default value, and a path prefixed with `-` if the value is another default.
 
 For jobs stored by releases that did not record this, and for edits that change nothing else, only
-the values count. An HTTP job whose user specified no retry policy also has `NO_RETRY_POLICY` in
-that list.
+the values count.
 """
 
 from __future__ import annotations
@@ -17,10 +16,9 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
-from engine.model.jobs.document import DEFAULTABLE, Defaults, job_document
+from engine.model.jobs.document import job_document
 from engine.model.jobs.following import inherited_fields
 from engine.model.jobs.job import (
-    NO_RETRY_POLICY,
     READ_BACK_FIELD,
     Document,
     JobSpec,
@@ -84,7 +82,6 @@ FIELDS: Final = (
     _field("timeout", "timeout_us"),
     _field("concurrency"),
     _field("guarantee"),
-    _field("repeatable"),
     _field("missed_run_policy"),
     _field("catch_up_window", "catch_up_us"),
     _field("tags"),
@@ -112,7 +109,6 @@ _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
 )
 ALWAYS_SHOWN_FIELDS: Final = ("name", "namespace", "schedule", "enabled")
 """The fields that every job document shows, whether or not the user set them."""
-_POLICY: Final = "retry_policy"
 _ORIGIN: Final = re.compile(r"[^/]*//[^/?#]*")
 
 
@@ -135,7 +131,6 @@ def explicit_field_markers(
     user_document = _normalize_aliases(said) if said is not None else document
     written_keys = user_document.keys() if not is_read_back or said is not None else ()
     markers, inherited = [], inherited_fields(spec)
-    lacks_policy = not is_read_back or (stored is not None and NO_RETRY_POLICY in stored.written)
     for field, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
         if field.path in inherited:  # it changes with the upstream, and never counts as set
             continue
@@ -147,44 +142,13 @@ def explicit_field_markers(
             )
         if wrote is not differs:
             markers.append(field.path if wrote else f"-{field.path}")
-        if wrote and field.parts[0] == _POLICY:
-            lacks_policy = False
-    if lacks_policy and spec.calls_a_url:
-        markers.append(NO_RETRY_POLICY)
     return tuple(markers)
 
 
-def defaulted_fields(spec: JobSpec) -> list[str]:
-    """Return the fields that a job's export shows, but that must not count as set in a copy."""
-    if spec.calls_a_url:  # a stated policy also retries responses such as 404
-        return [_POLICY] if NO_RETRY_POLICY in spec.written else []
-    if spec.target and spec.target.options.get("cronjob"):  # stated values replace the CronJob's
-        return [name for name in DEFAULTABLE if not is_explicit(spec, name)]
-    return []
-
-
-def without_defaulted_fields(
-    document: Mapping[str, Any], spec: JobSpec, defaults: Defaults
-) -> Mapping[str, Any]:
-    """Return a valid document without the fields in its `defaulted` that still have the default."""
-    has_default = {
-        _POLICY: spec.retry_policy == defaults.retry_policy,
-        "timeout": spec.timeout_us == defaults.timeout_us,
-    }
-    unstated = [name for name in document.get("defaulted") or () if has_default[name]]
-    return {name: value for name, value in document.items() if name not in unstated}
-
-
-def toggles_retry_policy(before: tuple[str, ...], after: tuple[str, ...]) -> bool:
-    """Return whether two lists of a job's user-set fields differ only in the retry policy.
-
-    >>> stated = ("retry_policy.max_attempts",)
-    >>> toggles_retry_policy((NO_RETRY_POLICY,), stated), toggles_retry_policy((), stated)
-    (True, False)
-    """
-    changes = {path.removeprefix("-") for path in {*before} ^ {*after}}
-    is_about_policy = all(path.startswith(_POLICY) for path in changes)
-    return is_about_policy and _POLICY in changes and len(changes) > 1
+def has_cronjob_timeout(spec: JobSpec) -> bool:
+    """Return whether a job leaves its timeout to its CronJob, so that a copy must omit it."""
+    has_cronjob = spec.target is not None and bool(spec.target.options.get("cronjob"))
+    return has_cronjob and not is_explicit(spec, "timeout")
 
 
 def _normalize_aliases(document: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -6,11 +6,12 @@ The entry that edits an upstream job also updates the copies.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from msgspec import structs
 
+from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.targets.heartbeat import period_of
 from engine.timing.parse import MANUALLY, depends_on_job_id, is_reboot, schedule_of
@@ -89,3 +90,12 @@ def _rank(job: Job) -> tuple[int, int]:
     start_us = days.first_time_of(first_day) - 1
     fires = schedule.count(start_us, start_us + SAMPLE_US)
     return fires, start_us - (schedule.next_after(start_us) or start_us)
+
+
+def lacks_own_schedule(document: Mapping[str, Any]) -> bool:
+    """Return whether a job document takes its fire times from the jobs that it depends on."""
+    if not isinstance(document, Mapping):
+        return False
+    if document.get("schedule") in (None, ""):
+        return any(document.get(name) for name in (FIELD, *DEPENDENCY_ALIASES))
+    return document.get("follows_upstream") is True

@@ -33,9 +33,8 @@ WORKFLOW: Final = "workflow"
 """The protocol of jobs that run a graph of steps."""
 COMMAND_PROTOCOLS: Final = frozenset({COMMAND, "ssh", "container", "kubernetes"})
 """The protocols that start a process, which may run for days."""
-COMMAND_ATTEMPTS: Final = 1
-COMMAND_TIMEOUT: Final = "24h"
-"""Defaults for a new command job in the console and the assistant, but not in the REST API."""
+EVERY_STATUS: Final = "100-599"
+"""The entry of `retry_codes` with which a request is retried whatever its status is."""
 UPSTREAM_VARIABLE: Final = "CHRONOS_UPSTREAM"
 """The environment variable that names the folder with the files of earlier steps and jobs."""
 
@@ -212,14 +211,6 @@ class Target(Value, frozen=True, kw_only=True):
     method: str = ""
 
 
-NO_RETRY_POLICY = "-retry_policy"
-"""The marker in `JobSpec.written` for a job whose user specified no retry policy.
-
-Such a job does not retry an HTTP response that will not change. Jobs stored by earlier releases
-lack the marker, because they may have specified a policy.
-"""
-
-
 class MetricSource(Value, frozen=True, kw_only=True):
     """The source of a job's metric: a CEL expression over the response, or else a pattern."""
 
@@ -278,8 +269,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         goals: the bounds and directions in the document's field `metrics`, ordered by name.
         as_cron: whether the command belongs to its machine; see `engine.state.machines`.
         mail_output: the recipients of what a run prints, or True for the job's alert channels.
-        repeatable: whether an `at_most_once` job needs no `force` for the repair of a timeout, or
-            for a repair of all work.
+        repeatable: read only by `engine.state.migrations`, and false from log level 8 on.
         schedule_seed: replaces the job's ID in deriving fire times, so that an export keeps them.
         separate_streams: whether a shell command's log tells standard error from standard output,
             which loses their exact order.

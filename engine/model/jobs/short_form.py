@@ -7,26 +7,11 @@ from contextlib import suppress
 from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
+from engine.model.jobs.defaults import PERIOD_DEFAULTS
 from engine.model.jobs.image_form import IMAGE_FIELDS, target_in_image
-from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
 from engine.timing.schedule_words import is_in_words, read_schedule
 
 SHORT_FIELDS: Final = frozenset({"command", "url", "host", *IMAGE_FIELDS})
-CRON_DEFAULTS: Final[dict[str, Any]] = {
-    "timeout": COMMAND_TIMEOUT,
-    "concurrency": "allow",
-    "missed_run_policy": "ignore",
-    "retry_policy": {"max_attempts": COMMAND_ATTEMPTS},
-    "guarantee": "at_most_once",
-    "as_cron": True,
-}
-"""As under cron, runs may overlap, and failed, missed or interrupted runs are not repeated."""
-PERIOD_DEFAULTS: Final[dict[str, Any]] = {
-    "concurrency": "queue",
-    "missed_run_policy": "execute_all",
-}
-"""With `covers` or without a schedule, every fire time gets its run, one after the other."""
 
 
 def refers_to_template(document: object) -> bool:
@@ -34,54 +19,31 @@ def refers_to_template(document: object) -> bool:
     return isinstance(document, Mapping) and document.get("template") is not None
 
 
-def lacks_own_schedule(document: Mapping[str, Any]) -> bool:
-    """Return whether a job document takes its fire times from the jobs that it depends on."""
-    if not isinstance(document, Mapping):
-        return False
-    if document.get("schedule") in (None, ""):
-        return any(document.get(name) for name in (FIELD, *DEPENDENCY_ALIASES))
-    return document.get("follows_upstream") is True
-
-
-def expanded(document: Mapping[str, Any], *, enabled: bool = True) -> Mapping[str, Any]:
-    """Return a job document in its full form. A short one gets the defaults of that form.
+def expanded(document: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a job document in its full form. This only renames fields.
 
     >>> expanded({"name": "ping", "url": "https://example.org"})
-    {'enabled': True, 'name': 'ping', 'webhook': {'url': 'https://example.org'}}
+    {'name': 'ping', 'webhook': {'url': 'https://example.org'}}
 
     Raises:
         InvalidDocument: it has two targets, or a host without a command.
     """
-    if not isinstance(document, Mapping):
-        return document
-    if document.get("covers") or lacks_own_schedule(document):
-        unset = {name: value for name, value in PERIOD_DEFAULTS.items() if not document.get(name)}
-        document = {**document, **unset}
-    if SHORT_FIELDS.isdisjoint(document):
+    if not isinstance(document, Mapping) or SHORT_FIELDS.isdisjoint(document):
         return document
     given = {name: value for name, value in document.items() if value is not None}
     if "host" in given and "command" not in given:
         hint = "with dispatch, write labels: {host: NAME} in its command"
         raise InvalidDocument([Problem("host", "applies only to the field command", hint)])
-    if SHORT_FIELDS.isdisjoint(given):
-        return given
-    defaults = CRON_DEFAULTS if "command" in given else {}
-    if defaults and "guarantee" not in given:  # the user has not asked for `at_most_once`
-        defaults = defaults | {"repeatable": True}
-    if "image" in given:  # it is not run as cron would run it
-        defaults = {name: value for name, value in defaults.items() if name != "as_cron"}
-    return {"enabled": enabled, **defaults, **with_full_target(given)}
+    return with_full_target(given)
 
 
 def expanded_patch(patch: Mapping[str, Any]) -> dict[str, Any]:
     """Return a merge patch of a job in its full form, with what its fields imply.
 
-    >>> expanded_patch({"guarantee": "at_most_once"})
-    {'repeatable': None, 'guarantee': 'at_most_once'}
+    >>> expanded_patch({"schedule": "@daily"})
+    {'follows_upstream': None, 'schedule': '@daily'}
     """
     implied: dict[str, Any] = {}
-    if "guarantee" in patch:
-        implied["repeatable"] = None
     if patch.get("schedule"):
         implied["follows_upstream"] = None
     if is_in_words(patch.get("schedule")):

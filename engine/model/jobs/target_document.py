@@ -23,6 +23,7 @@ from engine.model.credentials.references import REFERENCE, SECRETS
 from engine.model.jobs.cloudevent import validate_event_attributes
 from engine.model.jobs.hidden_commands import restored_target, without_passwords
 from engine.model.jobs.job import (
+    COMMAND,
     HEARTBEAT,
     PREVIOUS_PERIODS,
     Acceptance,
@@ -469,7 +470,11 @@ _WEBHOOK_DEFAULTS: Final = webhook_document(Webhook(url=""))
 
 def recorded_document(job: Document) -> Document:
     """Return a recorded job document in the current format."""
-    job = {name: value for name, value in job.items() if name != "compatibility"}
+    job = {
+        name: value for name, value in job.items() if name not in ("compatibility", "repeatable")
+    }
+    if (job.get("dispatch") or {}).get("type") == COMMAND:  # it was recorded only if it was set
+        job.setdefault("as_cron", False)
     if webhook := job.get("webhook"):
         codes = status_codes_document(webhook.get("success_codes", ()))
         return job | {"webhook": _WEBHOOK_DEFAULTS | webhook | {"success_codes": codes}}

@@ -11,29 +11,17 @@ from typing import Any, Final
 
 from msgspec import structs
 
-from engine.model.jobs.job import Document, Guarantee, JobSpec
+from engine.model.jobs.job import Document, JobSpec
 from engine.model.validation.reader import Reader
 
-_DEFAULTS: Final[dict[str, Any]] = {
-    "separate_streams": False,
-    "repeatable": False,
-}
+_DEFAULTS: Final[dict[str, Any]] = {"separate_streams": False}
 
 
 def with_upgrade_fields(
     reader: Reader, written: Mapping[str, Any], spec: JobSpec, stored: JobSpec | None
 ) -> JobSpec:
-    """Return a spec with these fields from its document, or else from the job that it edits.
-
-    `written` is the document without the defaults of the short form.
-    """
-    values: dict[str, Any] = {
-        "separate_streams": reader.flag("separate_streams", False),
-        "repeatable": reader.flag("repeatable", False) and spec.guarantee is Guarantee.AT_MOST_ONCE,
-    }
-    if reader.take("compatibility") is not None:
-        hint = "remove it; the changelog gives the option that replaces each value"
-        reader.add_problem("compatibility", "is no longer a field of a job", hint)
+    """Return a spec with these fields from its document, or else from the job that it edits."""
+    values: dict[str, Any] = {"separate_streams": reader.flag("separate_streams", False)}
     if stored is None:
         return structs.replace(spec, **values)
     # A job keeps `compatibility` until the last node is upgraded, unless it gets a new request.
@@ -55,4 +43,4 @@ def without_upgrade_values(document: Document, spec: JobSpec) -> Document:
 def spec_without_upgrade_values(spec: JobSpec) -> JobSpec:
     """Return a job's spec without what an upgrade wrote, to compare it with its source."""
     cleared = {name: _DEFAULTS[name] for name in spec.set_by_upgrade if name in _DEFAULTS}
-    return structs.replace(spec, **cleared, compatibility=(), set_by_upgrade=())
+    return structs.replace(spec, **cleared, compatibility=(), repeatable=False, set_by_upgrade=())

@@ -26,6 +26,9 @@ _EXPOSED_SECRET_MESSAGE: Final = (
 )
 _SECRET_HINT: Final = "store it separately, and write ${secret:NAME}"
 _DIRECTORY_VARIABLES: Final = ("PWD", "OLDPWD")
+POSIX_SHELL: Final = "/bin/sh"
+BASH_OPTIONS: Final = ("-e", "-o", "pipefail")
+"""With these, a command ends at its first unhandled failure, also in a part of a pipe."""
 WORKSPACE_MOUNT: Final = "/chronos"
 """The folder of a container that has the code and the files of its command."""
 
@@ -105,8 +108,11 @@ class Line(Options):
     """The command's environment variables. Write a secret as ${secret:NAME}."""
     input: Annotated[str, Field(max_length=limits.PAYLOAD.maximum)] = ""
     """The command's standard input."""
-    shell: Annotated[str, Field(pattern=r"^/[^\x00-\x20]+$", max_length=500)] = "/bin/sh"
-    """The shell that runs the command, invoked with -c."""
+    shell: Annotated[
+        str, Field(pattern=r"^(/[^\x00-\x20]+)?$", max_length=500, exclude_if=not_)
+    ] = ""
+    """The shell that runs the command, invoked with -c and no other option. By default, it is Bash
+    with -e and pipefail, or sh -e on a machine without Bash."""
     success_codes: SuccessCodes = (0,)
     output: OutputLimit = 16 * 1024
     grace_period: GracePeriod = DEFAULT_GRACE

@@ -148,17 +148,14 @@ def parse_template(document: object) -> Template:
 
 
 def _with_full_command(job: Mapping[str, Any], errors: _ProblemCollector) -> Document:
-    """Return a template's job with the target and the defaults that its `command` stands for."""
+    """Return a template's job with the target that its `command` stands for."""
     if "command" not in job:
         return dict(job)
     try:
-        full = dict(expanded(job))
+        return dict(expanded(job))
     except InvalidDocument as error:
         errors.problems += [replace(each, field=f"job.{each.field}") for each in error.problems]
         return dict(job)
-    if "enabled" not in job:  # that is for each installation to decide
-        del full["enabled"]
-    return full
 
 
 def _check_metadata(

@@ -21,7 +21,7 @@ from engine.core.clock import FOREVER_US
 from engine.core.graphs import reachable
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
-from engine.model.jobs.job import NO_RETRY_POLICY, Job, JobSpec, Target
+from engine.model.jobs.job import Job, JobSpec, Target
 from engine.model.targets import options_of
 from engine.model.targets.workflow import (
     CONFIGS,
@@ -340,9 +340,6 @@ def step_job(workflow: Job, node: str) -> Job | None:
     spec = step_spec(workflow.spec, node)
     if spec is None:
         return None
-    target = workflow.spec.target
-    if target and spec.calls_a_url and not target.options["nodes"][node].get("retry_policy"):
-        spec = structs.replace(spec, written=(NO_RETRY_POLICY,))
     spec = structs.replace(
         spec,
         separate_streams=workflow.spec.separate_streams,

@@ -19,11 +19,8 @@ from engine.model.credentials.redaction import is_sensitive
 from engine.model.credentials.references import SECRETS
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import check, expressions_in
-from engine.model.jobs.image_form import ENGINES
 from engine.model.jobs.job import (
     COMMAND,
-    COMMAND_ATTEMPTS,
-    COMMAND_TIMEOUT,
     HEARTBEAT,
     WORKFLOW,
     Concurrency,
@@ -54,11 +51,6 @@ STEP_JOB_FIELDS: Final = (
     "success_condition",
     "metrics",
 )
-_COMMAND_DEFAULTS: Final[dict[str, Any]] = {
-    "timeout": COMMAND_TIMEOUT,
-    "retry_policy": {"max_attempts": COMMAND_ATTEMPTS},
-}
-"""In a workflow with code, a script has the limits of a command job instead of a request's."""
 _NON_STEP_PROTOCOLS: Final = ("report", HEARTBEAT, WORKFLOW)
 """Protocols that a step cannot use directly. It can run a job that uses them."""
 STEPS: Final = (
@@ -204,13 +196,12 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
         hint = one_of(node.type, STEPS)
         raise InvalidDocument([Problem("type", f"{node.type!r} is not a step type", hint)])
     settings = {field: getattr(node, field) for field in STEP_JOB_FIELDS if getattr(node, field)}
-    is_command = protocol == COMMAND or (protocol in ENGINES and node.config.get("run"))
-    if workflow.code and is_command:
-        settings = _COMMAND_DEFAULTS | settings
+    if protocol == COMMAND:  # a step waits for a slot, and has no fire time to miss
+        settings["as_cron"] = False
     if node.semaphores:
         settings["semaphores"] = [*node.semaphores]
     if workflow.guarantee is Guarantee.AT_MOST_ONCE and "guarantee" not in settings:
-        settings |= {"guarantee": workflow.guarantee.value, "repeatable": workflow.repeatable}
+        settings["guarantee"] = workflow.guarantee.value
     namespace = workflow.namespace
     dispatch = {"dispatch": {"type": protocol, protocol: node.config}}
     document = {"name": name.lstrip("_-") or "step", "namespace": namespace, "schedule": MANUALLY}

@@ -22,7 +22,7 @@ class RegisterNode(Command, frozen=True, kw_only=True):
     """Register a node's addresses and the highest log format level that it supports.
 
     `certificate` is the PEM certificate of the node's REST API. If it is empty, the API uses plain
-    HTTP.
+    HTTP. `timezone` is that of the node's machine, if it is known.
     """
 
     ABOUT = "node"
@@ -34,6 +34,7 @@ class RegisterNode(Command, frozen=True, kw_only=True):
     version: str
     level: int = 0
     certificate: str = ""
+    timezone: str = ""
 
 
 class ReportNodeStart(Command, frozen=True, kw_only=True):
@@ -83,6 +84,7 @@ class NodeRegistered(Event, frozen=True, kw_only=True):
     version: str
     level: int = 0
     certificate: str = ""
+    timezone: str = ""
 
     def to_document(self, reading: EventContext) -> Document:
         description = f"{self.node} is reached at {self.http_address}, version {self.version}"

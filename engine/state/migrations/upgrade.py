@@ -6,6 +6,7 @@ from engine.state.levels import Rules
 from engine.state.migrations.compatibility import remove_compatibility
 from engine.state.migrations.conversion import convert_records
 from engine.state.migrations.fleet_pushes import convert_pushes
+from engine.state.migrations.former_defaults import write_former_defaults
 from engine.state.migrations.former_queries import save_former_queries
 from engine.state.migrations.incidents import convert_incidents
 from engine.state.migrations.slurm_scripts import repair_slurm_scripts
@@ -32,6 +33,8 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
         convert_incidents(state)
         convert_pushes(state)
         state.unredacted_until_us = state.now if state.jobs else 0
+    if rules.has_one_table_of_defaults and not state.has_explicit_defaults:
+        write_former_defaults(state)
 
 
 def _convert_queries(state: State) -> None:

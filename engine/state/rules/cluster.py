@@ -53,6 +53,7 @@ def register(state: State, command: RegisterNode, context: Context) -> Decision:
         version=command.version,
         level=command.level,
         certificate=command.certificate,
+        timezone=command.timezone,
     )
     return Accepted()
 
@@ -60,6 +61,8 @@ def register(state: State, command: RegisterNode, context: Context) -> Decision:
 @evolves(NodeRegistered)
 def registered(state: State, event: NodeRegistered) -> None:
     """Store a node's addresses and version."""
+    if event.timezone and not (state.nodes or state.jobs):  # the cluster is new
+        state.timezone = event.timezone
     before = state.nodes.get(event.node)
     if before and before.level < event.level and not state.has_marked_jobs:
         state.replaced_level = before.level

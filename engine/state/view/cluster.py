@@ -5,9 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
+from engine.core.ids import Instant
 from engine.core.version import LEVEL, OLDEST_LEVEL
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.job import Document, Job, JobSpec
 from engine.state.levels import LiveRules, rules_at
 from engine.state.messages.cluster import NodeRegistered
+from engine.state.migrations.former_defaults import with_former_defaults, with_former_defaults_in
 from engine.state.view.position import BaseView
 
 
@@ -62,6 +66,28 @@ class ClusterView(BaseView):
     def is_migrated(self) -> bool:
         """Whether the log has reached `OLDEST_LEVEL`. Until then, a node must not serve."""
         return self._state.has_converted_jobs
+
+    @property
+    def has_explicit_defaults(self) -> bool:
+        """Whether stored jobs mean what they say. They may not, until every node is upgraded."""
+        return self._state.has_explicit_defaults
+
+    def as_upgraded(self, job: Job) -> Job:
+        """Return a job as it will be stored once every node is upgraded."""
+        return job if self._state.has_explicit_defaults else with_former_defaults(job)
+
+    def version_as_upgraded(
+        self, version: Document, recorded_us: Instant, current: JobSpec | None, settings: Defaults
+    ) -> Document:
+        """Return a job's recorded document, converted if it is from before the upgrade."""
+        if recorded_us >= self._state.former_defaults_until_us:
+            return version
+        return with_former_defaults_in(version, current, settings)
+
+    @property
+    def timezone(self) -> str:
+        """The time zone that the cluster took from its first machine."""
+        return self._state.timezone
 
     @property
     def awaits_migration(self) -> bool:

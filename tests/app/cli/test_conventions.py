@@ -14,7 +14,7 @@ from engine.model.runs.execution import AttemptOutcome
 
 JOBS = "".join(
     f"---\n{{name: {name}, namespace: {namespace}, schedule: '@daily', concurrency: allow,"
-    " retry_policy: {max_attempts: 1}, webhook: {url: 'http://127.0.0.1:9/'}}\n"
+    " enabled: false, retry_policy: {max_attempts: 1}, webhook: {url: 'http://127.0.0.1:9/'}}\n"
     for namespace, name in (("default", "a"), ("ops", "a"), ("ops", "b"))
 )
 NOT_LISTS = {"explain", "access who-can", "job groups", "event tail", "job code", "run files"}

@@ -297,7 +297,8 @@ def test_a_zone_in_words_never_overrides_a_given_one_silently(run, in_berlin):
 
 
 def test_why_explains_the_run_of_a_day(run, in_berlin):
-    run("job", "add", "a", "-s", "30 12 * * *", "--url", "http://127.0.0.1:9/")
+    schedule = ("-s", "30 12 * * *", "--timezone", "Europe/Berlin")
+    run("job", "add", "a", *schedule, "--url", "http://127.0.0.1:9/")
     assert "12:30:00" in run("job", "why", "a", "tomorrow").stdout.splitlines()[0]
 
 

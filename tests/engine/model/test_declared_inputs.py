@@ -15,7 +15,8 @@ from app.formats.yaml_fields import read_object
 from app.node.keyring import Keyring
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.declared_inputs import InputType
-from engine.model.jobs.document import Defaults, job_document, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import JobSpec, unsaved_job

@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import Defaults, job_document, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import job_document, parse_job
 from tests.kit.jobs import known
 
 KINDS = Defaults(report_kinds=("failures", "weekly"))

@@ -20,6 +20,6 @@ def test_an_http_call_is_limited_to_a_day() -> None:
         spec(timeout="36h")
 
 
-def test_a_command_document_keeps_the_released_defaults() -> None:
+def test_a_command_document_gets_a_day_and_one_attempt() -> None:
     command = spec(**COMMAND)
-    assert (command.timeout_us, command.retry_policy.max_attempts) == (300 * SECOND, 3)
+    assert (command.timeout_us, command.retry_policy.max_attempts) == (24 * 3600 * SECOND, 1)

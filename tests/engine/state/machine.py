@@ -53,7 +53,11 @@ def dispatch(protocol, **options):
 
 
 ON_NODE = dispatch("command", run="true")
-ON_WORKER = dispatch("command", run="true", labels={"host": "db"})
+ON_WORKER = dispatch("command", run="true", labels={"host": "db"}) | {
+    "as_cron": False,
+    "retry_policy": {"max_attempts": 3},
+}
+"""A command that waits for its worker and for a slot, and is retried."""
 HEARTBEAT = dispatch("heartbeat", grace="5s")
 
 

@@ -426,7 +426,7 @@ def test_a_run_keeps_its_permit_and_start_time_when_its_retry_moves_to_another_w
     assert machine.report(run, "failed") == 1
     machine.now += SECOND
     machine.start(run)
-    machine.edit(**dispatch("command", run="true", labels={"host": "web"}), **DB)
+    machine.edit(**ON_WORKER | dispatch("command", run="true", labels={"host": "web"}), **DB)
     machine.join("w2", ("host=web",))
     assert [machine.start(run)] == machine.claim("w2")
     assert (machine.runs[run].started_us, len(machine.runs[run].permits)) == (NOW, 1)

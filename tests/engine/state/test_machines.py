@@ -173,7 +173,8 @@ def test_reboot_keeps_its_former_meaning_on_an_outdated_worker():
     [({"max_wait": "1h"}, "default", 3), ({"max_wait": "1h"}, "other", 1), ({}, "default", 0)],
 )
 def test_max_wait_keeps_runs_for_a_worker_that_starts_on_demand(options, scaled, kept):
-    log, epoch = waiting(new_job("a", webhook=None, command={"run": "true", **options}, host="db1"))
+    target = {"webhook": None, "command": {"run": "true", **options}, "host": "db1"}
+    log, epoch = waiting(new_job("a", concurrency="allow", missed_run_policy="ignore", **target))
     scaler = Resource(kind="scaler", namespace=scaled, name="pool", body={"startup": "20m"})
     log.state.resources[scaler.key] = scaler
     runs = [fire(log, epoch, at=at * SECOND) for at in (10, 20, 30)]

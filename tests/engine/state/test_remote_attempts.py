@@ -14,11 +14,12 @@ from engine.state.messages.workers import EndLeases
 from tests.engine.state.machine import HOUR
 
 AT_MOST_ONCE = {"guarantee": "at_most_once"}
+LIMITS = {"timeout": "5m", "retry_policy": {"max_attempts": 3}}
 
 
 def start(machine, url="docker+tcp://engine", **fields):
     dispatch = {"type": "container", "container": {"image": "etl", "url": url}}
-    machine.add(webhook=None, dispatch=dispatch, **fields)
+    machine.add(webhook=None, dispatch=dispatch, **LIMITS | fields)
     return machine.fire()
 
 
@@ -109,7 +110,7 @@ def test_a_statement_that_may_have_outlived_its_timeout_is_retried_or_unknown(
 def test_work_is_not_repeated_on_the_new_server_of_its_connection(machine):
     machine.save("connection/default/engine", url="docker://old")
     dispatch = {"type": "container", "container": {"image": "etl", "connection": "engine"}}
-    machine.add(webhook=None, dispatch=dispatch)
+    machine.add(webhook=None, dispatch=dispatch, **LIMITS)
     run = machine.fire()
     machine.now += HOUR
     machine.save("connection/default/engine", url="docker://new")

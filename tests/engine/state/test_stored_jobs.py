@@ -11,7 +11,8 @@ from engine.core.errors import InvalidDocument
 from engine.core.version import LEVEL
 from engine.history.migrations.job_documents import stored_document
 from engine.model.jobs.compact_form import compact_document
-from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import READ_ONLY, job_document, parse_job
 from engine.model.jobs.job import unsaved_job
 from engine.model.jobs.target_document import recorded_document
 from engine.model.workflows.workflow import step_job
@@ -193,13 +194,12 @@ def test_a_value_that_a_user_wrote_is_removed_with_its_line():
     assert parse_job(source_of(job), separated)[0] == job.spec
 
 
-def test_a_short_document_is_no_edit_of_the_job_that_it_created_before_the_upgrade():
+def test_a_short_document_with_the_former_shell_is_no_edit_of_an_upgraded_job():
     short = {"name": "a", "schedule": "@daily", "command": "true"}
-    fields = exported(unsaved_job(parse_job(short | {"repeatable": False})[0]))
+    fields = exported(unsaved_job(parse_job(short)[0]))
     del fields["name"]
     job = upgraded(6, fields | {"webhook": None})
-    assert parse_job(short, job)[0] == job.spec
-    assert parse_job(short | {"repeatable": True}, job)[0].repeatable
+    assert parse_job(short | {"command": {"run": "true", "shell": "/bin/sh"}}, job)[0] == job.spec
 
 
 def test_steps_have_the_fields_of_their_workflow():

@@ -190,7 +190,12 @@ async def test_service_tokens_have_their_own_names_and_groups(
         return await client.get("/api/v1/auth/whoami", headers=bearer(signer.token(**claims)))
 
     ann = (await who(groups=["ops"])).json()["data"]
-    assert ann == {"name": "robots:ann", "home_namespace": "default", "permissions": {}}
+    assert ann == {
+        "name": "robots:ann",
+        "home_namespace": "default",
+        "timezone": "UTC",
+        "permissions": {},
+    }
     assert await is_allowed(client, bearer(signer.token(sub="sub-of-ci")), "job:delete")
     assert "has expired" in (await who(exp=1)).text
     assert "intended for a different audience" in (await who(aud="other")).text

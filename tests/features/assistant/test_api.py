@@ -7,6 +7,8 @@ from pathlib import Path
 import httpx
 import pytest
 
+from engine.core.clock import DAY_US
+from engine.model.jobs.document import parse_job
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import ApiNode, scratch_api_node
@@ -211,8 +213,9 @@ async def test_assistant_is_limited_to_the_callers_permissions(tmp_path: Path) -
 
 
 async def test_a_new_command_gets_one_attempt_and_a_long_timeout(client: httpx.AsyncClient) -> None:
-    draft = (await say(client, "run /srv/backup.sh every day at 02:30"))["draft"]
-    assert (draft["timeout"], draft["retry_policy"]) == ("24h", {"max_attempts": 1})
+    plan = (await say(client, "run /srv/backup.sh every day at 02:30"))["plan"]
+    job, _ = parse_job(plan["document"])
+    assert (job.timeout_us, job.retry_policy.max_attempts) == (DAY_US, 1)
     draft = (await say(client, "run /srv/backup.sh every day at 02:30, retry twice"))["draft"]
     assert draft["retry_policy"] == {"max_attempts": 3}
 

@@ -57,7 +57,8 @@ async def test_job_edit_is_recorded_with_its_user_and_changes(
     ]
     assert (latest["user_id"], latest["namespace"]) == ("root", "default")
     assert latest["ip_address"] == "127.0.0.1"
-    assert [change["field"] for change in first["changes"]] == ["name", "schedule", "webhook.url"]  # type: ignore[index,union-attr]  # a list
+    created = [change["field"] for change in first["changes"]]  # type: ignore[index,union-attr]  # a list
+    assert created == ["name", "schedule", "webhook.url", "enabled"]
     assert await records(client, q="HOURLY update") == [latest]
     assert await records(client, user_id="root", action="update_job", success="true") == [latest]
     assert await records(client, success="false") == []

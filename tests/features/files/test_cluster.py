@@ -173,7 +173,7 @@ def test_a_dependent_gets_the_current_files_of_its_own_day(project, tmp_path):
 def test_a_dependent_knows_when_a_day_s_files_are_absent(project):
     write = 'test -e ok && echo "$CHRONOS_DATE" > "$CHRONOS_FILES/a"'
     source = job("source", write, schedule="0 0 * * *", covers="previous-day", code=".")
-    reader = job("reader", SHOW_UPSTREAM + "; true", dependencies=["source"], schedule=None)
+    reader = job("reader", SHOW_UPSTREAM + " || true", dependencies=["source"], schedule=None)
     project.write({"ok": ""})
     project.apply(source, reader)
     project.repair("source", "--date", day(3))
@@ -209,7 +209,7 @@ def test_files_of_another_namespace_are_not_left_out_silently(project):
     error = project.run("after-move")["error"]
     assert ("before its job moved" in error, "salaries" in error) == (True, False)
 
-    mixed = workflow("mixed", "pay>show", pay="", show=SHOW_UPSTREAM + "; true")
+    mixed = workflow("mixed", "pay>show", pay="", show=SHOW_UPSTREAM + " || true")
     mixed["nodes"]["pay"] = {"type": "job", "config": {"job": "hr/mover"}}
     project.write({"main.sh": ""})
     project.apply(mixed)
@@ -280,7 +280,12 @@ def test_a_repair_repeats_a_step_whose_job_has_new_code(project, tmp_path):
         "publish": f"({SHOW_UPSTREAM}) >> {tmp_path}/seen; false",
     }
     project.apply(
-        job("priced", f'echo >> {tmp_path}/loads; cp price "$CHRONOS_FILES"', code="lib"),
+        job(
+            "priced",
+            f'echo >> {tmp_path}/loads; cp price "$CHRONOS_FILES"',
+            code="lib",
+            guarantee="at_most_once",
+        ),
         workflow("calling", "load>publish", **steps) | {"code": "own"},
     )
     project.run("calling")

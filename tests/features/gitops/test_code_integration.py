@@ -15,7 +15,7 @@ from app.features.gitops.drift_proposals import push_cluster_changes
 from app.features.gitops.fetcher import Fetcher
 from engine.files.code_archive import LOCK
 from engine.files.uv import find_uv
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from engine.model.kinds.repository import RepositorySpec
 from tests.kit.cluster import wait_for
 from tests.kit.features.gitops import synced_repository

@@ -20,7 +20,7 @@ from app.features.gitops.rate_limit import RateLimit
 from app.features.gitops.wiring import planner
 from engine.dispatch.egress import Route
 from engine.model.connection import Connection
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from tests.kit.api_node import open_api_node
 from tests.kit.certificates import Authority
 from tests.kit.clocks import EPOCH, SetClock

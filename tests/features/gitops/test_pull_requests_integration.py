@@ -17,7 +17,7 @@ from app.features.gitops.pulls import Forges, PullPlans
 from app.features.gitops.wiring import planner
 from engine.dispatch.egress import Route
 from engine.model.connection import Connection
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from tests.kit.api_node import open_api_node
 from tests.kit.cluster import wait_for
 from tests.kit.git_server import WorkTree

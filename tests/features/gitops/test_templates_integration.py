@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from app.features.gitops.rewriting import rewrite_document
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from tests.kit.cluster import wait_for
 from tests.kit.features.gitops import synced_repository
 from tests.kit.repositories import job
@@ -158,7 +158,10 @@ async def test_an_edit_in_the_cluster_is_written_back_as_an_override(tmp_path):
         await node.client.patch("/api/v1/jobs/default/user", json={"schedule": "@hourly"})
         live, form = node.api_node.store.view.job("default/user"), node.api_node.hooks.template_form
         text = rewrite_document(user(), yaml.safe_load(user()), live, Defaults(), form)
-        assert yaml.safe_load(text) == yaml.safe_load(user()) | {"schedule": "@hourly"}
+        assert yaml.safe_load(text) == yaml.safe_load(user()) | {
+            "schedule": "@hourly",
+            "timezone": "UTC",
+        }
         assert "# pinned" in text
 
 

@@ -112,7 +112,6 @@ def test_a_guarded_line_does_its_work_on_ubuntu(adopt, run, tmp_path):  # noqa: 
     assert f"finds {folder}/sitebackup" in output
     assert f"PATH={folder}:{PATH} (from /etc/environment)" in output
     (job,) = jobs(run)
-    assert job["repeatable"]
     options = {name: job["dispatch"]["command"][name] for name in ("run", "env")}
     names = dict.fromkeys(("execution_id", "job_id", "namespace", "name"), "a")
     order = Order(**names, attempt=1, scheduled_us=0, timeout_us=1, options=options)

@@ -520,7 +520,12 @@ def test_a_users_lines_have_their_shell_zone_and_input() -> None:
 def test_commands_go_to_the_worker_of_a_host_as_a_user() -> None:
     runner = JobPlacement(labels={"host": "db1"}, user="postgres")
     (command,) = commands("0 3 * * * vacuumdb --all\n", place=runner)
-    assert command == {"run": "vacuumdb --all", "labels": {"host": "db1"}, "user": "postgres"}
+    assert command == {
+        "run": "vacuumdb --all",
+        "shell": "/bin/sh",
+        "labels": {"host": "db1"},
+        "user": "postgres",
+    }
 
 
 def test_ssh_commands_must_run_as_the_connections_user() -> None:

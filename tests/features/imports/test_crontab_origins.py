@@ -174,7 +174,12 @@ def test_the_api_recognizes_what_the_command_imported(run: Run, served, tmp_path
 
 
 def released_job(run: Run, name: str, description: str, target: dict[str, Any]) -> None:
-    """Create a job as release 0.1.2 imported it."""
+    """Create a job as release 0.1.2 imported it, with the defaults that the upgrade wrote."""
+    command = {
+        "dispatch": {"type": "command", "command": target | {"shell": "/bin/sh"}},
+        "guarantee": "at_most_once",
+        "as_cron": False,
+    }
     document = {
         "name": name,
         "description": description,
@@ -185,11 +190,7 @@ def released_job(run: Run, name: str, description: str, target: dict[str, Any]) 
         "enabled": False,
         "retry_policy": {"max_attempts": 1},
         "tags": {"source": "crontab"},
-        **(
-            target
-            if "webhook" in target
-            else {"dispatch": {"type": "command", "command": target}, "guarantee": "at_most_once"}
-        ),
+        **(target if "webhook" in target else command),
     }
     assert run("job", "apply", "-f", "-", stdin=json.dumps(document)).exit_code == 0
 
@@ -200,6 +201,7 @@ def test_jobs_of_an_earlier_release_are_recognized_per_host(run: Run, tmp_path: 
     file = write(tmp_path / "nightly.tab", f"# Backup\n{BACKUP}")
     assert outcomes(run, file, "--host", "db1") == ["known"]
     assert jobs(run)[0]["tags"]["origin-host"] == "db1"
+    assert not jobs(run)[0].get("as_cron")
     assert outcomes(run, file, "--host", "db2") == ["imported"]
     assert outcomes(run, file, "--host", "db1") == ["known"]
     write(file, BACKUP.replace("0 3", "0 4"))

@@ -63,7 +63,7 @@ async def test_a_repeated_request_reports_the_original_changes(client: httpx.Asy
 
 
 async def test_bulk_pause_and_enable_can_be_undone(client: httpx.AsyncClient) -> None:
-    job = (await create(client))["id"]
+    job = (await create(client, enabled=False))["id"]
     for request, field in (
         ({"do": "pause", "pause": {"note": "upgrade"}}, "paused"),
         ({"do": "enable"}, "enabled"),
@@ -122,7 +122,7 @@ async def test_an_unchanged_job_gets_no_new_version(client: httpx.AsyncClient) -
 
 
 async def test_a_repeated_request_returns_the_first_response(client: httpx.AsyncClient) -> None:
-    job = (await create(client))["id"]
+    job = (await create(client, enabled=False))["id"]
 
     async def send(key: str, **request: Any) -> httpx.Response:
         return await client.post("/api/v1/bulk", json=request, headers={"Idempotency-Key": key})

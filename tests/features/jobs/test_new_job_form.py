@@ -59,7 +59,7 @@ def saved(node: PageNode, app: AppTest) -> Any:
     return node.client.jobs.read(f"default/{name}")
 
 
-def test_a_command_takes_five_controls_and_behaves_as_under_cron(
+def test_a_command_takes_five_controls_and_gets_the_usual_defaults(
     node: PageNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("app.console.session.viewer_zone", lambda: "Asia/Tokyo")
@@ -67,15 +67,10 @@ def test_a_command_takes_five_controls_and_behaves_as_under_cron(
     assert visible_controls(app.main) == ["Name", KIND, "Run ∗", "Schedule", "Channels to notify"]
     assert "Understood as" in unescaped_texts(app)
     job = saved(node, app)
-    assert (job["schedule"], job["timezone"], job["enabled"]) == (
-        "30 7 * * 1-5",
-        "Asia/Tokyo",
-        True,
-    )
+    assert (job["schedule"], job["timezone"], job["enabled"]) == ("30 7 * * 1-5", "UTC", True)
     assert (job["timeout"], job["retry_policy"]["max_attempts"]) == ("24h", 1)
     rules = job["guarantee"], job["missed_run_policy"], job["concurrency"]
-    assert rules == ("at_most_once", "ignore", "allow")
-    assert job["repeatable"]
+    assert rules == ("at_least_once", "execute_one", "forbid")
 
 
 def test_where_sets_the_host_and_keeps_other_labels(node: PageNode) -> None:

@@ -21,12 +21,12 @@ def read(run, *arguments):
     return json.loads(ok(run, *arguments, "-o", "json"))
 
 
-def test_one_line_adds_an_enabled_job_with_the_defaults_of_cron(run, monkeypatch):
+def test_one_line_adds_an_enabled_job_in_the_zone_of_the_cluster(run, monkeypatch):
     monkeypatch.setenv("TZ", "Asia/Tokyo")
     added = run(
         "job", "add", "hi", "-s", "every weekday at 7:30", "--host", "db1", "--", "echo", "a; b"
     )
-    assert "07:30, Asia/Tokyo\ncommand: echo 'a; b'\n" in added.stdout, added.output
+    assert "07:30, UTC\ncommand: echo 'a; b'\n" in added.stdout, added.output
     assert "no worker with host=db1" in added.stderr
     job = read(run, "job", "get", "hi")
     assert (job["schedule"], job["enabled"], job["timeout"]) == ("30 7 * * 1-5", True, "24h")
@@ -68,12 +68,19 @@ def test_a_contradictory_short_document_is_refused(run, fields):
     )
 
 
-def test_49_lines_export_in_500_and_apply_without_a_difference(run):
+def test_49_lines_export_in_13_each_and_apply_without_a_difference(run):
     lines = "".join(f"# Task {n}\n{n} 3 * * * www-data /srv/task{n} | gzip >x\n" for n in range(49))
     options = ("--system", "--host", "web1", "--enable", "--timezone", "Europe/Berlin")
     ok(run, "import", "crontab", "-", *options, stdin=f"MAILTO=a@example.org\nPATH=/bin\n{lines}")
     exported = ok(run, "config", "export", "--compact", "--jobs")
-    assert len(exported.splitlines()) <= 500
+    of_cron = (
+        "concurrency: allow",
+        "missed_run_policy: ignore",
+        "guarantee: at_most_once",
+        "shell: /bin/sh",
+    )
+    assert [exported.count(line) for line in of_cron] == [49] * len(of_cron)
+    assert len(exported.splitlines()) <= 49 * 13
     ok(run, "diff", "-f", "-", stdin=exported)
     schema = jsonschema.Draft202012Validator(json.loads(ok(run, "explain", "job", "--schema")))
     document = next(yaml.safe_load_all(exported))
@@ -122,15 +129,9 @@ def test_pruning_asks_first_and_stays_in_the_namespaces_of_the_documents(run, tm
     assert sorted(ok(run, "job", "list", "-o", "name").split()) == ["default/new", "other/kept"]
 
 
-def test_a_full_document_says_that_its_command_is_disabled(run):
-    full = "name: x\nschedule: '@daily'\ndispatch: {type: command, command: {run: date}}"
-    assert "the job is disabled" in run("apply", "-f", "-", stdin=full).stderr
-
-
 @pytest.mark.parametrize(
     ("field", "useful_with"),
     [
-        ("repeatable", {"command": "true"}),
         ("separate_streams", {"command": "true"}),
         ("keep_log", {"command": {"run": "true", "output": 0}}),
     ],
@@ -142,18 +143,13 @@ def test_a_field_without_an_effect_gets_a_warning(run, field, useful_with):
         assert (applied.exit_code, field in applied.stderr) == (0, name == "ignored")
 
 
-def test_an_export_shows_a_default_retry_policy_without_stating_it(run):
+def test_only_a_full_export_shows_a_default_retry_policy(run):
     ok(run, "job", "add", "a", "-s", "@daily", "--url", "http://127.0.0.1:1/")
     (exported,) = read(run, "config", "export")
     assert exported["retry_policy"]["max_attempts"] == 3
     assert "unchanged" in ok(run, "apply", "-f", "-", stdin=json.dumps(exported))
-    edited = exported | {"name": "edited", "retry_policy": {"max_attempts": 5}}
-    ok(run, "apply", "-f", "-", stdin=json.dumps([exported | {"name": "copy"}, edited]))
+    ok(run, "apply", "-f", "-", stdin=json.dumps(exported | {"name": "copy"}))
     assert "retry_policy" not in read(run, "job", "get", "copy", "--compact")
-    defaulted = {job["name"]: job.get("defaulted") for job in read(run, "config", "export")}
-    assert defaulted == {"a": ["retry_policy"], "copy": ["retry_policy"], "edited": None}
-    refused = run("apply", "-f", "-", stdin=json.dumps(exported | {"defaulted": ["tags"]}))
-    assert "list only retry_policy and timeout" in refused.output
 
 
 def test_a_short_document_says_that_it_leaves_a_job_disabled(run):
@@ -176,11 +172,3 @@ def test_a_short_document_says_that_it_leaves_a_job_disabled(run):
 def test_a_template_cannot_use_the_short_form_to_leave_values_unescaped():
     with pytest.raises(InvalidDocument, match="url: is not allowed"):
         render_template(SimpleNamespace(job={"url": "http://a/{{word}}"}), {"word": "R&D"})
-
-
-def test_a_dependent_that_is_disabled_by_default_gets_a_warning(run):
-    run("apply", "-f", "-", stdin="{name: pull, schedule: '@daily', url: 'http://127.0.0.1:9'}")
-    job = (
-        "{name: tell, schedule: '@daily', depends_on: [pull], webhook: {url: 'http://127.0.0.1:9'}}"
-    )
-    assert "the job is disabled" in run("apply", "-f", "-", stdin=job).stderr

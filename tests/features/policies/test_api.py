@@ -60,7 +60,7 @@ async def test_the_exists_operator_matches_only_explicitly_set_fields(
     assert described.status_code == 403
     assert (await client.patch(path, json={"timeout": "5m"})).json()["data"]["version"] == 2
     assert (await client.patch(path, json={"description": "x"})).status_code == 200
-    assert api_node.store.view.job("default/silent").spec.written == ("timeout", "-retry_policy")
+    assert api_node.store.view.job("default/silent").spec.written == ("timeout",)
 
 
 async def test_restating_default_values_creates_no_version(client: httpx.AsyncClient) -> None:

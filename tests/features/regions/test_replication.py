@@ -63,15 +63,14 @@ async def test_a_job_has_one_id_and_generation_wherever_it_is_edited(tmp_path: P
 
 
 @pytest.mark.slow
-async def test_repeatable_reaches_other_regions_in_a_form_that_0_1_4_accepts(tmp_path):
+async def test_a_command_and_its_guarantee_reach_other_regions(tmp_path):
     async with federated(tmp_path) as (eu, us):
         await eu.write("POST", "jobs", {"name": "a", "schedule": "@daily", "command": "true"})
-        assert (await us.until("jobs/default/a", bool))["repeatable"]
+        assert (await us.until("jobs/default/a", bool))["guarantee"] == "at_least_once"
         local, remote = jobs(eu, us)
         assert body_of(local) == body_of(remote)
-        assert "repeatable" not in body_of(local)
         await us.write("PATCH", "jobs/default/a", {"guarantee": "at_most_once"})
-        await eu.until("jobs/default/a", lambda data: "repeatable" not in data)
+        await eu.until("jobs/default/a", lambda data: data.get("guarantee") == "at_most_once")
 
 
 async def test_a_heartbeat_has_one_ping_url_in_all_regions(tmp_path: Path) -> None:

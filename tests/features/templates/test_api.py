@@ -12,7 +12,7 @@ import yaml
 
 from app.features.templates.redaction import _reject_secrets_in_commands, parse_template_job
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import Defaults
+from engine.model.jobs.defaults import Defaults
 from tests.kit.api_node import ApiNode
 from tests.kit.features.templates import HOOK, NEWER, custom_template, data, publish
 

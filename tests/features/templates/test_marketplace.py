@@ -15,7 +15,8 @@ from app.features.templates.template_form import fill_template
 from app.formats.definitions import read_yaml
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import parse_job
 from engine.model.templates.template import (
     CATEGORIES,
     FEATURED,

@@ -11,7 +11,8 @@ from app.features.templates.template_form import fill_template, template_form
 from engine.core.errors import InvalidDocument
 from engine.guard.command_edits import changed_command_field
 from engine.model.credentials.literal_secrets import literal_secrets
-from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import parse_job
 from engine.model.templates.template_document import sample_values, validate_template_values
 from tests.kit.jobs import known
 

@@ -9,7 +9,8 @@ from app.features.templates.instances import TemplateInstance, job_from_template
 from app.features.templates.marketplace import CatalogEntry, built_in
 from app.features.templates.upgrade import plan_upgrade
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import parse_job
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import sample_values, validate_template_values
 from tests.kit.jobs import known

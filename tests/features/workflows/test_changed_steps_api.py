@@ -193,7 +193,7 @@ async def test_a_preview_does_not_confirm_a_guess_of_a_sensitive_input(workflows
 @pytest.mark.parametrize(("step", "is_warned"), [({}, True), ({"timeout": "5m"}, False)])
 def test_a_script_that_does_not_get_the_workflows_timeout_produces_a_warning(step, is_warned):
     nodes = {"a": {"type": "script", "config": {"run": "mkdir ${{ run.work_id }}"}, **step}}
-    spec, _ = parse_job(as_job({"name": "long", "timeout": "4h", "nodes": nodes}))
+    spec, _ = parse_job(as_job({"name": "long", "timeout": "48h", "nodes": nodes}))
     assert [problem.field for problem in workflow_warnings(spec)] == ["nodes.a.timeout"] * is_warned
 
 

@@ -13,8 +13,12 @@ from tests.kit.jobs import SECOND, Log, new_job
 
 def command(name: str = "a", host: str = "db1", **fields: Any) -> Any:
     dispatch = {"type": "command", "command": {"run": "true", "labels": {"host": host}}}
-    fields.setdefault("concurrency", "allow")
-    return new_job(name, webhook=None, dispatch=dispatch, **fields)
+    usual: dict[str, Any] = {
+        "concurrency": "allow",
+        "as_cron": False,
+        "retry_policy": {"max_attempts": 3},
+    }
+    return new_job(name, webhook=None, dispatch=dispatch, **usual | fields)
 
 
 def lead(log: Log, node: str = "n1") -> int:

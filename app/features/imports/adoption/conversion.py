@@ -121,7 +121,7 @@ def _add_file(
             reason = f"is not run, as by cron, because the account of {user} has expired"
             result.problems.append(CrontabProblem(file.path, number, reason))
         else:
-            own = {"name": names[number], "namespace": adoption.namespace, "repeatable": True}
+            own = {"name": names[number], "namespace": adoption.namespace}
             document = rename_secrets(item.document, secret_names) | own
             result.items.append(replace(item, document=document))
 

@@ -7,8 +7,10 @@ from typing import Final
 from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
-from engine.model.jobs.job import COMMAND_TIMEOUT, Document
+from engine.model.jobs.defaults import PROGRAM_TIMEOUT_US
+from engine.model.jobs.job import Document
 
+COMMAND_TIMEOUT: Final = format_duration(PROGRAM_TIMEOUT_US)
 _TIMEOUT_REMARK: Final = f"a job that had no timeout is stopped after {COMMAND_TIMEOUT}"
 NO_RETRY_AFTER_TIMEOUT: Final = "is not retried after a timeout, whereas the original is"
 """The difference for commands, which are imported with `guarantee: at_most_once`."""

@@ -20,7 +20,7 @@ _TARGETS: Final = ("webhook", "dispatch")
 _FIELDS: Final = frozenset(
     {"schedule", *(job_field.parts[0] for job_field in FIELDS)}.difference(_TARGETS)
 )
-_OMITTED_IF_UNSET: Final = ("as_cron", "mail_output", "repeatable")
+_OMITTED_IF_UNSET: Final = ("as_cron", "mail_output")
 _ABSENT: Final[Any] = None
 """Stands for both a missing field and a field that is set to null."""
 

@@ -8,6 +8,7 @@ from types import MappingProxyType
 from typing import Any
 
 from engine.model.jobs.job import COMMAND, Document
+from engine.model.targets.shell_command import POSIX_SHELL
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,6 +66,7 @@ class JobPlacement:
     ) -> tuple[str, Document]:
         """Return the protocol and options that run a shell command where imported jobs run."""
         config = {"run": run, **{name: value for name, value in options.items() if value}}
+        config.setdefault("shell", POSIX_SHELL)  # no source system stops at the first failure
         if self.connection:
             config.pop("user", None)  # the connection determines the user
             return "ssh", config | {"connection": self.connection}

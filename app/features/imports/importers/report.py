@@ -32,12 +32,14 @@ from app.features.imports.importers.schedule_comparison import (
     compare_job,
     upcoming_clock_changes,
 )
+from app.features.imports.importers.source_defaults import with_source_defaults
 from app.features.imports.importers.source_fields import describe_unused
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
-from engine.model.jobs.document import Defaults, job_document, parse_job
+from engine.model.jobs.defaults import Defaults
+from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
 from engine.timing.parse import MANUALLY, depends_on_job_id, is_reboot
 from engine.timing.schedule import Schedule
@@ -212,7 +214,7 @@ def plan_import(
             continue
         document = {
             "tags": {SOURCE: system, ORIGIN: source_job.name},
-            **_with_job_names(source_job.document, names),
+            **with_source_defaults(_with_job_names(source_job.document, names)),
             **timings.get(source_job.timing_from, {}),
             "namespace": namespace,
             "enabled": enabled and not source_job.is_off,

@@ -34,8 +34,8 @@ Documents = Annotated[
         max_length=100,
         description=(
             "Complete documents, as get_document returns them. Omitted fields are reset to "
-            "their defaults. `kind` gives the kind, and defaults to job. A job only runs "
-            "with `enabled: true`."
+            "their defaults, except `enabled` and `timezone`. `kind` gives the kind, and "
+            "defaults to job. A new job runs on its schedule unless it has `enabled: false`."
         ),
     ),
 ]

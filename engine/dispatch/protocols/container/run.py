@@ -18,6 +18,7 @@ from engine.dispatch.commands import Ran, order_of
 from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.output_file import READ_BYTES, with_output_file
+from engine.dispatch.commands.shells import closed_pipe_hint
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.command import error_of
@@ -222,7 +223,9 @@ class ContainerRun(RemoteWork):
         return container.exit_status in self._options.success_codes
 
     def _error_of(self, container: Container) -> str:
-        ran = Ran(began=True, exit_status=container.exit_status, error=container.error)
+        status = container.exit_status
+        hint = closed_pipe_hint(self._options.run, status, str(self.current_reply().text))
+        ran = Ran(began=True, exit_status=status, error=container.error, hint=hint)
         error = error_of(ran, self._options.success_codes, 0)
         if container.is_out_of_memory:
             most = self._options.memory

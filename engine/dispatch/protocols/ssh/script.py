@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from typing import Final
 
 from engine.core.durations import parse_duration
-from engine.dispatch.commands.launch import interpreter_of
 from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.commands.output_file import READ_BYTES
+from engine.dispatch.commands.shells import interpreter_of, remote_shell
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.shell_command import Line
 
@@ -125,7 +125,8 @@ def build_ssh_script(
     environment = {**DEFAULT_VARIABLES, **command.env, **variables, TREE_ID: secrets.token_hex(16)}
     exported = " ".join(f"{name}={_quoted(value)}" for name, value in environment.items())
     interpreter = " ".join(map(_quoted, interpreter_of(command)))
-    program = f'{interpreter} "$3"' if interpreter else f'{_quoted(command.shell)} -c "$1"'
+    shell = " ".join(map(_quoted, remote_shell(command)))
+    program = f'{interpreter} "$3"' if interpreter else f'{shell} -c "$1"'
     run = _RUN.format(program, 1 if merges_streams else 4)
     steps = [
         _DEFINE_NEWLINE,

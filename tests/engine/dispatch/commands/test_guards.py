@@ -27,7 +27,7 @@ def shell(line):
     ],
 )
 def test_only_a_guard_that_ends_the_line_has_the_special_status(line, status):
-    assert shell(with_marked_guards({"run": line})["run"])[0] == status
+    assert shell(with_marked_guards({"run": line, "shell": "/bin/sh"})["run"])[0] == status
 
 
 @pytest.mark.parametrize(

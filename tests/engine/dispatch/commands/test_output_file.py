@@ -57,7 +57,8 @@ async def test_peak_memory_and_cpu_time_are_measured():
 async def test_a_command_inherits_no_ignored_signal():
     before = signal.signal(signal.SIGQUIT, signal.SIG_IGN)
     try:
-        ran = await run_line("ulimit -c 0; kill -QUIT $$; echo survived")
+        # Bash ignores this signal itself.
+        ran = await run_line("ulimit -c 0; kill -QUIT $$; echo survived", shell="/bin/sh")
     finally:
         signal.signal(signal.SIGQUIT, before)
     assert ran.signal == signal.SIGQUIT

@@ -22,6 +22,7 @@ from engine.model.jobs.hidden_commands import command_passwords, hidden_options
 from engine.model.jobs.job import Job
 from engine.model.targets import options_document
 from engine.model.targets.container import arguments_of
+from engine.model.targets.shell_command import BASH_OPTIONS, POSIX_SHELL
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 
@@ -38,6 +39,8 @@ _ALTERED_BY_CRON: Final = re.compile(r"[\r\n]|\\[\\%]")
 _ENCODED_NOTE: Final = (
     "the command is in Base64, because a crontab cannot hold its line breaks or backslashes"
 )
+_ONE_PROGRAM: Final = re.compile(r"[\w ./:=@,+%-]+")
+"""Matches a command that means the same in every shell."""
 
 
 def _write(jobs: Iterable[Job], servers: Servers) -> str:
@@ -91,8 +94,8 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
     line = _shell(options, plain)
     if REFERENCE.search(options["input"]):
         notes = (*notes, "replace the secret references in the command's input with their values")
-    if options["run"].startswith("#!") and options["shell"] == "/bin/sh":
-        notes = (*notes, "the script is run by /bin/sh, not by the interpreter in its first line")
+    if options["run"].startswith("#!") and options.get("shell", POSIX_SHELL) == POSIX_SHELL:
+        notes = (*notes, "the script is run by a shell, not by the interpreter in its first line")
     if target.protocol == "command":
         if labels := options["labels"]:
             notes = (*notes, f"runs on {', '.join(f'{k}={v}' for k, v in labels.items())}")
@@ -111,8 +114,10 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
 def _shell(options: dict[str, Any], env: dict[str, str]) -> str:
     """Return a shell command that includes the directory, environment and input."""
     run = str(options["run"]).strip()
-    if "\n" in run or options["input"] or options["shell"] != "/bin/sh":
-        run = shlex.join([options["shell"], "-c", run])
+    shell = [options["shell"]] if "shell" in options else ["/bin/bash", *BASH_OPTIONS]
+    suits_cron = shell == [POSIX_SHELL] or ("shell" not in options and _ONE_PROGRAM.fullmatch(run))
+    if "\n" in run or options["input"] or not suits_cron:
+        run = shlex.join([*shell, "-c", run])
     if options["directory"]:
         run = f"cd {shlex.quote(options['directory'])} && {run}"
     if env:

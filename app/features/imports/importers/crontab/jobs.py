@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
-from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 from urllib.parse import quote, urlsplit
 
+from app.features.imports.importers.attempts import COMMAND_TIMEOUT
 from app.features.imports.importers.crontab.file_kinds import may_name_user
 from app.features.imports.importers.crontab.http_commands import HttpCall, parse_http_command
 from app.features.imports.importers.crontab.job_names import job_name
@@ -40,7 +40,6 @@ from engine.dispatch.commands.guards import has_condition
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.document import RECIPIENTS
 from engine.model.jobs.job import Document
-from engine.model.jobs.short_form import CRON_DEFAULTS
 from engine.model.targets.command import RECIPIENT_LIST
 from engine.model.targets.shell_command import holds_secret
 from engine.model.validation.texts import value_at_path
@@ -180,7 +179,7 @@ class Converter:
             reason = "the CRON_TZ above it is not a valid time zone, so its fire times are unknown"
             raise _Refusal(reason, "fix CRON_TZ")
         options, name = self.options.crontab, f"{job_name(entry.command)}-{entry.number}"
-        timeout = options.timeout or (CRON_DEFAULTS["timeout"] if self._runs_commands else "5m")
+        timeout = options.timeout or (COMMAND_TIMEOUT if self._runs_commands else "5m")
         notes, differs = [*self._notes(entry)], [*self.crontab.differs]
         finish: Callable[[Document, Document | None], Document] | None = None
         remarks = [f"cron has no timeout, but a job is stopped after {timeout}"]
@@ -213,10 +212,9 @@ class Converter:
             "timezone": self._zone or self._machine_zone,
             "timeout": timeout,
             "window": options.window or "0s",
-            **{
-                name: copy(CRON_DEFAULTS[name])
-                for name in ("concurrency", "missed_run_policy", "retry_policy")
-            },
+            "concurrency": "allow",
+            "missed_run_policy": "ignore",
+            "retry_policy": {"max_attempts": 1},
             **target,
         }
         if options.path and "dispatch" in target and not self.options.place.connection:
@@ -250,8 +248,6 @@ class Converter:
         old = JobLine.of(before) if before else None
         if old and not (options.path or self.options.place.connection):
             job = _with_cron_variables(job, old.cron_variables)
-        if before.get("repeatable") if before else job.get("as_cron"):
-            job = job | {"repeatable": True}  # cron never asks for `at_most_once`
         return job if options.upgrade else _with_former_behavior(job, before)
 
     def _cron_fields(self, entry: Entry) -> Document:
@@ -403,7 +399,8 @@ def _with_former_behavior(job: Document, before: Document | None) -> Document:
     """
     added = ("as_cron", "mail_output")
     if before and not any(map(before.get, added)):
-        return {name: value for name, value in job.items() if name not in added}
+        former = {name: value for name, value in job.items() if name not in added}
+        return former | {"as_cron": False}
     max_wait = value_at_path(before, "dispatch.command.max_wait") if before else _YEAR
     if max_wait and job.get("as_cron"):  # a script may add the labels later
         command = job["dispatch"]["command"] | {"max_wait": max_wait}

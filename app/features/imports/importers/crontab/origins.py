@@ -34,7 +34,6 @@ CRON_VARIABLES_TAG: Final = "cron-variables"
 """Tag with the names of the variables that come from the machine's cron, and not from a crontab."""
 _SET_BY_CONTEXT: Final = (
     *("description", "tags", "timezone", "timeout", "window", "target", "as_cron", "mail_output"),
-    "repeatable",
 )
 """The fields that also depend on a line's file and on the options of the import."""
 _LINE_BYTES_MAX: Final = 1_500

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, Final
 
 from app.features.imports.importers.attempts import (
+    COMMAND_TIMEOUT,
     NO_RETRY_AFTER_TIMEOUT,
     retry_policy_of,
     timeout_of,
@@ -25,7 +26,7 @@ from app.features.imports.importers.source_fields import SourceFields
 from app.features.imports.importers.unsupported import UnsupportedItem, convert_supported
 from engine.core import limits
 from engine.model.credentials.references import escape
-from engine.model.jobs.job import COMMAND_TIMEOUT, Document
+from engine.model.jobs.job import Document
 from engine.timing.parse import MANUALLY
 
 _TEXT_FIELDS: Final = (
