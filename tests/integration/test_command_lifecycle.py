@@ -189,6 +189,7 @@ def test_a_restart_of_a_worker_loses_no_fire_time(node, worker, tmp_path):
     RecordedCommand(node, tmp_path, labels=POOL).start(node)
     line = {"run": f'echo "$CHRONOS_SCHEDULED_TIME" >> {tmp_path}/fired', "labels": POOL}
     document = {"name": "each-second", "schedule": "@every 1s", "command": line}
+    document |= {"as_cron": True, "concurrency": "allow", "missed_run_policy": "ignore"}
     job = node.request("POST", "/api/v1/jobs", json=document)["id"]
 
     def waiting():

@@ -256,7 +256,9 @@ def test_the_example_of_the_client_runs(
     monkeypatch.setenv("CHRONOS_URL", ",".join(chronos.nodes))
     webhook: Any = {"url": "http://127.0.0.1:9/"}
     tags = {"team": "data"}
-    chronos.jobs.create({"name": "a", "schedule": "@daily", "webhook": webhook, "tags": tags})
+    chronos.jobs.create(
+        {"name": "a", "schedule": "@daily", "webhook": webhook, "tags": tags, "enabled": False}
+    )
     module(monkeypatch, "example", "from chronos_client import Client, NotFound")
     assert re.fullmatch(r"a None\n.*nightly-load.*\n", capsys.readouterr().out)
 

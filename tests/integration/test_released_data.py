@@ -23,6 +23,8 @@ WITHOUT_RESULTS = {("0.2.0", "node"), ("0.2.0", "backup")}
 """That release left results out of both kinds of backups."""
 VOLATILE = {"total", "next_run", "last_used_at", "through", "last_at", "messages"}
 """Fields that change with the clock or while a node runs."""
+REMOVED = {"repeatable"}
+"""Fields that the changelog lists as deleted."""
 
 
 class RestoredNode:
@@ -95,7 +97,7 @@ def restored(request, tmp_path_factory):
 def losses(old, new, path):
     """Yield the recorded values that the current response lacks. Additions are allowed."""
     if isinstance(old, dict) and isinstance(new, dict):
-        for key in old.keys() - VOLATILE:
+        for key in old.keys() - VOLATILE - REMOVED:
             yield from losses(old[key], new.get(key, "(absent)"), f"{path} > {key}")
     elif isinstance(old, list) and isinstance(new, list):
         for item in old:

@@ -102,8 +102,13 @@ class PageNode:
         api_node.status = status
 
     def create_job(self, name: str, **fields: Any) -> Any:
-        """Create a job that calls a URL every night, without retries."""
-        job = {"name": name, "schedule": "30 2 * * *", "retry_policy": {"max_attempts": 1}}
+        """Create a disabled job that calls a URL every night, without retries."""
+        job: dict[str, Any] = {
+            "name": name,
+            "schedule": "30 2 * * *",
+            "retry_policy": {"max_attempts": 1},
+        }
+        job["enabled"] = False
         target = {} if "dispatch" in fields else {"webhook": {"url": URL}}
         return self.client.jobs.create(cast("JobDocument", job | target | fields))
 

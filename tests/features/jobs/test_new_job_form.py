@@ -100,7 +100,7 @@ def test_a_sentence_keeps_the_name_and_sets_the_defaults_of_its_target(node: Pag
     job = saved(node, press(enter(node.pages.open("jobs.editor"), values), "Use these values"))
     assert (job["name"], job["concurrency"], job["retry_policy"]["max_attempts"]) == (
         "mine",
-        "allow",
+        "forbid",
         3,
     )
 
