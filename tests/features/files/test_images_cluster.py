@@ -319,7 +319,9 @@ def test_the_next_leader_fetches_the_files_of_work_that_ran_once(
         nodes = open_nodes(stack, tmp_path / "nodes", 3)
         project = Project(tmp_path / "project", leader := nodes.leader())
         project.write({"word": ""})
-        project.apply(*(job_in(engine, "long", command) for engine in ENGINES))
+        project.apply(
+            *(job_in(engine, "long", command) | {"concurrency": "allow"} for engine in ENGINES)
+        )
         names = ["long-container", "long-kubernetes", "long-kubernetes"]
         runs = [
             leader.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"] for name in names

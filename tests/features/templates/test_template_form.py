@@ -184,7 +184,14 @@ def test_every_installed_job_becomes_a_short_document():
         values = validate_template_values(version, sample_values(version))
         installed = known("job_a", parse_job(job_from_template(version, values))[0])
         document = template_form(index, installed, Defaults())
-        assert document.keys() <= {"name", "template", "version", "values", "enabled"}, version.ref
+        assert document.keys() <= {
+            "name",
+            "template",
+            "version",
+            "values",
+            "enabled",
+            "timezone",
+        }, version.ref
         with pytest.raises(InvalidDocument, match="cannot be used here"):
             parse_job(document)
         whole, _ = fill_template(index, document, installed, Defaults())
