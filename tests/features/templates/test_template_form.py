@@ -214,7 +214,7 @@ def test_two_lines_move_a_templates_command_into_an_image(engine):
     assert (spec.protocol, spec.target.options["image"]) == (engine, "python:3.12-slim")
     assert spec.target.options["env"]["SCRIPT"] == "extract.py"
     assert "PATH" not in spec.target.options["env"]
-    assert template_form(index, known("job_a", spec), Defaults()) == document
+    assert template_form(index, known("job_a", spec), Defaults()) == document | {"timezone": "UTC"}
 
 
 def test_a_script_with_a_literal_token_gets_the_last_version_that_accepts_it(run, served_api_node):
