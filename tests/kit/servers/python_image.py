@@ -9,6 +9,7 @@ import shutil
 import ssl
 import subprocess
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -55,5 +56,6 @@ def _archive() -> Path:
         authorities = ssl.get_default_verify_paths().cafile or _AUTHORITIES
         shutil.copyfile(authorities, f"{root}{_AUTHORITIES}")
         subprocess.run(["tar", "-cf", f"{name}/image.tar", "-C", root, "."], check=True)
-        Path(name, "image.tar").rename(archive)
+        with suppress(FileExistsError):  # another test was faster, and may be reading its archive
+            archive.hardlink_to(Path(name, "image.tar"))
     return archive
