@@ -10,17 +10,21 @@ from engine.model.jobs.job import Job, JobSpec
 
 _QUOTED_OR_COMMENT: Final = re.compile(r"""\\.|'[^']*'|"(?:[^"\\]|\\.)*"|(?<!\S)#.*""")
 _QUIET_GREP: Final = re.compile(
-    r"(?<!\|)\|\s*(?:\S*/)?[ef]?grep(?: [^|;&\n]{0,200}?)? (?:-[A-Za-z]*q|--quiet|--silent)"
+    r"(?<!\|)\|\s*(?:\S*/)?[ef]?grep(?: [^|;&\n]{0,200}?)? "
+    r"(?:-[A-Za-z]*[qm]|--quiet|--silent|--max-count)"
 )
 _REASON: Final = (
-    "pipes into grep -q, which stops reading at its first match; with pipefail, a match in a long "
+    "pipes into grep -q or -m, which stops reading at a match; with pipefail, a match in a long "
     "input then counts as no match"
 )
-_HINT: Final = "leave out -q and add >/dev/null, or begin the command with: set +o pipefail;"
+_HINT: Final = (
+    "leave out -q and add >/dev/null, replace -m 1 with | sed -n 1p, or begin the command with: "
+    "set +o pipefail;"
+)
 
 
 def check_early_readers(spec: JobSpec, stored: Job | None) -> None:
-    """Refuse `| grep -q` in a new command that runs in the default shell."""
+    """Refuse `| grep -q` and `| grep -m` in a new command that runs in the default shell."""
     known = {_strict_command(part) for part in stored.spec.parts} if stored else set()
     parts = spec.steps.items() if spec.is_workflow else [("", spec)]
     problems = []

@@ -124,7 +124,9 @@ def test_any_failure_counts_unless_the_command_chooses_its_shell(project, reques
     assert error in run["error"] if error else run["status"] == "success"
 
 
-@pytest.mark.parametrize("grep", ["grep -q ERROR", "grep -iq 'a b'", "/bin/egrep -e ERROR --quiet"])
+@pytest.mark.parametrize(
+    "grep", ["grep -q ERROR", "grep -iq 'a b'", "grep -m1 a", "/bin/egrep -e ERROR --quiet"]
+)
 def test_a_condition_that_pipefail_would_invert_is_refused(node, grep):
     document = {"name": "quiet", "schedule": WORDS, "command": f"if cat log | {grep}; then a; fi"}
     with pytest.raises(AssertionError, match="leave out -q"):
