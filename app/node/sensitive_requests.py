@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Callable
+from typing import Final
 
 import msgspec
 from msgspec import UNSET, structs
@@ -13,7 +15,7 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
-from engine.model.credentials.recognition import generated_words, is_ordinary_name
+from engine.model.credentials.recognition import generated_words, is_ordinary_name, is_token_name
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
@@ -24,6 +26,7 @@ from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import (
     SEARCHED_MAX,
+    Path,
     aligned,
     concealed_texts,
     paths_below,
@@ -42,6 +45,11 @@ from engine.model.workflows.step_output import (
 from engine.model.workflows.workflow import graph_of
 from engine.scheduler.named_outputs import bundled, masked_outputs
 from engine.state.view import View
+
+_LOGIN_FIELD: Final = re.compile(
+    r'"([\w-]{0,9}(?i:token|key|secret|jwt|password))"\s*:\s*"[^"\s]{8}'
+)
+"""Matches a JSON field that may have a token. A short text is a word or a symbol instead."""
 
 
 def request_to_send(view: View, run: Execution, job: Job) -> Request:
@@ -62,7 +70,7 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
         job=job,
         neighbor_secrets=None if job.spec.labels else neighbor_secrets(view, run, job),
         sensitive=sensitive,
-        returns_credential=_returns_credential(view, run),
+        credential_paths=_credential_paths(view, run),
         gates_others=job.spec.as_cron and _gates_others(view, run, job),
         lends_folder=job.spec.keeps_folder and bool(view.waited_for_by(job.id)),
     )
@@ -85,14 +93,21 @@ def neighbor_secrets(
     return names.difference(step.spec.secrets)
 
 
-def _returns_credential(view: View, run: Execution) -> bool:
+def _credential_paths(view: View, run: Execution) -> tuple[Path, ...]:
+    """Return the parts of a step's outputs that are used as a credential, as `("output", "t")`."""
     parent = view.execution(run.part.run) if run.part else None
     if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
-        return False
-    paths = paths_below(view.sensitive_paths(workflow), "steps", run.part.node)
-    # A path in a variable such as `S3_KEY` is hidden as a precaution, which is not worth the log.
-    outputs = paths_below(paths, "output") | paths_below(paths, "outputs")
-    return not all(path and is_ordinary_name(str(path[-1])) for path in outputs)
+        return ()
+    found = list[Path]()
+    for field in ("output", "outputs"):
+        paths = paths_below(view.sensitive_paths(workflow), "steps", run.part.node, field)
+        if field == "output" and run.part.item >= 0:
+            paths = paths_below(paths, run.part.item)
+        # A path in a variable such as `S3_KEY` is hidden as a precaution, and is not worth the log.
+        found += [
+            (field, *path) for path in paths if not (path and is_ordinary_name(str(path[-1])))
+        ]
+    return tuple(found)
 
 
 def _gates_others(view: View, run: Execution, job: Job) -> bool:
@@ -223,8 +238,8 @@ def stored_output(
     """
     paths = paths_below(view.sensitive_paths(workflow), "steps", step, "output")
     paths = paths_below(paths, item) if item >= 0 else paths
-    if '"access_token"' in output:  # the response of an OAuth login, however it is used
-        paths.add(("access_token",))
+    # The response of a login has a token, however it is used.
+    paths.update((name,) for name in _LOGIN_FIELD.findall(output) if is_token_name(name))
     redacted, sealer = redact_data(output, sent), view.sealer(workflow.id)
     if (not paths and redacted == output) or not sealer.is_enabled:
         return output, []

@@ -28,6 +28,7 @@ from engine.model.credentials.hosts import SecretHostRestriction
 from engine.model.egress import EgressPolicy
 from engine.model.jobs.coverage import dates_of_run
 from engine.model.jobs.job import Job
+from engine.model.runs import masking
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.model.targets import Options
 
@@ -53,7 +54,7 @@ class Request(Record, frozen=True, kw_only=True):
             this step's machine. They are added to `secrets` only to be redacted. One whose fetch
             fails is removed from this set, so that the attempt does not wait for it again.
         sensitive: the run's own sensitive values. Unlike secrets, they stay in a step's output.
-        returns_credential: whether a later step uses this one's output as a credential.
+        credential_paths: the parts of this step's outputs that a later step uses as a credential.
         is_sampled: whether the trace is sampled, which is passed on to the target.
         checks_response: whether a success condition or a plugin needs the whole response.
         discards_output: whether the response is captured only for that check.
@@ -72,7 +73,7 @@ class Request(Record, frozen=True, kw_only=True):
     secrets: Mapping[str, str] = MappingProxyType({})
     neighbor_secrets: set[str] | None = None
     sensitive: tuple[str, ...] = ()
-    returns_credential: bool = False
+    credential_paths: tuple[masking.Path, ...] = ()
     is_sampled: bool = True
     checks_response: bool = False
     discards_output: bool = False
@@ -87,7 +88,7 @@ class Request(Record, frozen=True, kw_only=True):
     @property
     def stores_log(self) -> bool:
         """Whether the attempt has a log, which is written before a returned credential is known."""
-        return self.job.spec.stores_log and not self.returns_credential
+        return self.job.spec.stores_log and not self.credential_paths
 
     @property
     def covers_period(self) -> bool:

@@ -16,6 +16,7 @@ from engine.files.store import Area
 from engine.logs.store import LogId
 from engine.model.jobs.grace_period import grace_us
 from engine.model.jobs.success_condition import reads_body
+from engine.model.runs.masking import Path
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.runs.signals import killing_signal
 from engine.model.runs.working_folder import Commits, FolderChanges
@@ -59,6 +60,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     redacts them from the output, as it does the `sensitive` values that `options` contain. With
     `captures_output`, standard output is also returned separately, for later workflow steps.
     With `tolerates_gaps`, it is only searched, so the command is not repeated if a part is lost.
+    `credential_paths` lead to the credentials in its outputs, which its files must not contain.
     `merges_streams` sends both streams through one pipe, which keeps their exact order.
     `dates` has the variables for the run's date and period. `code` is the hash of the job's code.
     `code_us` is the time that its files get, so that `make` does not take them for new each day.
@@ -85,6 +87,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     semaphores: tuple[str, ...] = ()
     captures_output: bool = False
     sensitive: tuple[str, ...] = ()
+    credential_paths: tuple[Path, ...] = ()
     merges_streams: bool = False
     needs_slot: bool = True
     stores_log: bool = True
@@ -283,6 +286,7 @@ def order_of(request: Request) -> Order:
         needs_slot=not as_cron,
         secrets=dict(request.secrets),
         sensitive=request.sensitive,
+        credential_paths=request.credential_paths,
         is_sampled=request.is_sampled,
         root=execution.root,
         semaphores=spec.semaphores,

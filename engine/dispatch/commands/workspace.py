@@ -22,6 +22,7 @@ from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.outages import despite_outages
 from engine.dispatch.commands.work_area import WorkArea, hand_over, place_of, remove_tree
 from engine.dispatch.secrets.redactor import redact
+from engine.dispatch.secrets.returned_credentials import returned_credentials
 from engine.files.code_archive import import_folders, lock_of, open_archive
 from engine.files.names import name_problem, printable
 from engine.files.store import Area, SaveContent
@@ -251,10 +252,14 @@ class Workspace:
         def saver(area: Area) -> SaveContent:
             return partial(self._source.save, self._order, area) if knows_secrets else _cannot_check
 
+        order = self._order
+        returned = returned_credentials(order.credential_paths, ran.step_output, report.outputs)
+        secrets = (*order.redacted_texts, *returned)
         if self._has_results():
-            ran = await asyncio.to_thread(self._with_results, ran, saver(Area.FILES))
-        if self._order.folder is not None and CODE_VARIABLE in self._variables:
-            ran = await asyncio.to_thread(self._with_working_folder, ran, saver(Area.FOLDERS))
+            ran = await asyncio.to_thread(self._with_results, ran, secrets, saver(Area.FILES))
+        if order.folder is not None and CODE_VARIABLE in self._variables:
+            save = saver(Area.FOLDERS)
+            ran = await asyncio.to_thread(self._with_working_folder, ran, secrets, save)
         return ran
 
     def _has_results(self) -> bool:
@@ -270,10 +275,9 @@ class Workspace:
         self._variables.remove(FILES_VARIABLE)
         return False
 
-    def _with_results(self, ran: Ran, save: SaveContent) -> Ran:
+    def _with_results(self, ran: Ran, secrets: Sequence[str], save: SaveContent) -> Ran:
         from engine.dispatch.commands.result_files import store_files
 
-        secrets = self._order.redacted_texts
         try:
             files, self.stack = store_files(self._folder(FILES_VARIABLE), secrets, save)
         except OSError as error:
@@ -283,12 +287,12 @@ class Workspace:
             problem = ran.report.withheld_text
         return ran.unstored(problem + self._leave(FILES_VARIABLE)) if problem else ran
 
-    def _with_working_folder(self, ran: Ran, save: SaveContent) -> Ran:
+    def _with_working_folder(self, ran: Ran, secrets: Sequence[str], save: SaveContent) -> Ran:
         from engine.dispatch.commands.folder_recorder import FolderNotStored
         from engine.dispatch.commands.working_folder import WorkingFolder
 
         if names := job_paths.written_beside(self._folder(CODE_VARIABLE)):
-            name = redact(printable(min(names)), self._order.redacted_texts)
+            name = redact(printable(min(names)), secrets)
             return ran.unstored(
                 f"it wrote ../{name}, which is outside its working folder and does not last; "
                 "use a path inside it, or name the folder above as the job's code"
@@ -296,9 +300,7 @@ class Workspace:
         order = self._order
         folder = WorkingFolder(self._folder(CODE_VARIABLE), self._notes, order.folder_owner)
         try:
-            changes, warnings = folder.record(
-                order.redacted_texts, save, is_shared=order.shares_folder
-            )
+            changes, warnings = folder.record(secrets, save, is_shared=order.shares_folder)
         except FolderNotStored as refusal:
             return ran.unstored(f"{refusal}{self._leave(CODE_VARIABLE)}")
         except OSError as error:

@@ -6,7 +6,7 @@ The leader copies them through its connection to the server, so the work gets no
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Sequence
 from contextlib import ExitStack, asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -27,11 +27,12 @@ from engine.dispatch.commands.workspace import check_upstream, unavailable, with
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.command import ClusterFiles
 from engine.dispatch.remote import start_script as layout
-from engine.dispatch.remote.download import store_results
+from engine.dispatch.remote.download import Download, store_results
 from engine.dispatch.remote.upload import FilePart, Upload
 from engine.dispatch.remote.working_folder import ArchivedFolder, add_stored
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact
+from engine.dispatch.secrets.returned_credentials import returned_credentials
 from engine.files.code_archive import lock_of, open_archive
 from engine.files.folder_layers import content_of, read_state
 from engine.files.store import Area
@@ -174,24 +175,33 @@ class RemoteWorkspace:
 
     # ---- after the command -----------------------------------------------------------------------
 
-    async def store(self, archive: AsyncGenerator[bytes], secrets: Sequence[str]) -> None:
+    async def store(
+        self, fetch_archive: Callable[[], AsyncGenerator[bytes]], secrets: Sequence[str]
+    ) -> None:
         """Store the archive of the results on the nodes, and set `results`."""
+        returned = list[str]()
+        if paths := self._order.credential_paths:  # an archive has the outputs after the files
+            outputs = self._results_of(await store_results(fetch_archive(), (), _discard), secrets)
+            returned = returned_credentials(paths, outputs.step_output, outputs.report.outputs)
+        withheld = (*secrets, *returned)
         if self._keeps_folder:
-            results = await self._read_with_folder(archive, secrets)
+            results = await self._read_with_folder(fetch_archive(), secrets, withheld)
         else:
-            results = await self._read(archive, secrets, None)
+            results = await self._read(fetch_archive(), secrets, withheld, None)
         self.results = await self._published(results)
 
     async def _read_with_folder(
-        self, archive: AsyncGenerator[bytes], secrets: Sequence[str]
+        self, archive: AsyncGenerator[bytes], secrets: Sequence[str], withheld: Sequence[str]
     ) -> Results:
         save = partial(self._files.save, self._order, Area.FOLDERS)
         try:
             code = await self._files.code_archive(self._order)
             async with self._folder_start(code) as start:
-                recorder = FolderRecorder(start, secrets, save, is_shared=self._order.shares_folder)
+                recorder = FolderRecorder(
+                    start, withheld, save, is_shared=self._order.shares_folder
+                )
                 folder = ArchivedFolder(start, recorder)
-                results = await self._read(archive, secrets, folder)
+                results = await self._read(archive, secrets, withheld, folder)
                 changes, warnings = await asyncio.to_thread(folder.finish)
         except NotReady as error:  # a new leader may still be catching up
             raise ConnectionError(str(error)) from None
@@ -204,13 +214,20 @@ class RemoteWorkspace:
         self,
         archive: AsyncGenerator[bytes],
         secrets: Sequence[str],
+        withheld: Sequence[str],
         folder: ArchivedFolder | None,
     ) -> Results:
+        """Store the files that have none of the `withheld` texts, and redact the outputs."""
         save = partial(self._files.save, self._order, Area.FILES)
-        stored, texts = await store_results(archive, secrets, save, folder)
-        report = with_output_file(NO_REPORT, texts.get(layout.OUTPUT, b""), tuple(secrets))
+        results = self._results_of(await store_results(archive, withheld, save, folder), secrets)
         with suppress(ChronosError):  # a new leader looks them up only for these warnings
-            report = with_absent_upstream(report, await self._find_upstream())
+            report = with_absent_upstream(results.report, await self._find_upstream())
+            results = structs.replace(results, report=report)
+        return results
+
+    def _results_of(self, download: Download, secrets: Sequence[str]) -> Results:
+        stored, texts = download
+        report = with_output_file(NO_REPORT, texts.get(layout.OUTPUT, b""), tuple(secrets))
         visible = self._request.sensitive  # unlike secrets, these stay in a step's output
         stdout = StdoutBuffer(secret for secret in secrets if secret not in visible)
         stdout.add(texts.get(layout.STDOUT, b""))
@@ -279,3 +296,7 @@ def _add_sdk(upload: Upload, sdk: Path) -> None:
     for path in sorted(sdk.glob("*.py")):
         upload.add_file(f"{layout.TOOLS}/{sdk.name}/{path.name}", path.read_bytes())
     upload.add_file(f"{layout.TOOLS}/sitecustomize.py", (sdk / "startup_hook.py").read_bytes())
+
+
+def _discard(chunks: Iterable[bytes]) -> str:
+    return ""

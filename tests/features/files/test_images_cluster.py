@@ -231,6 +231,25 @@ def test_a_file_that_cannot_be_stored_fails_the_run(project, engine):
 
 
 @each_engine
+def test_a_login_s_file_with_its_token_is_not_stored(project, engine):
+    files = 'echo $T > "$CHRONOS_FILES/session"; echo ann > "$CHRONOS_FILES/user"'
+    login = {"run": f"T=l0gin-$((6 * 7))-t0k3n; {files}; echo $T", "image": IMAGE}
+    login |= CONNECTIONS["container"] if engine == "container" else {"connection": engine}
+    use = {"run": "true", "env": {"API_TOKEN": "${{ steps.login.output }}"}}
+    nodes = {
+        "login": {"type": engine, "config": login},
+        "use": {"type": "script", "config": use},
+    }
+    name = f"login-{engine}"
+    project.write({"word": ""})
+    project.apply(
+        {"kind": "workflow", "name": name, "code": ".", "nodes": nodes, "edges": ["login -> use"]}
+    )
+    assert project.run(name)["status"] == "failed"
+    assert project.files(project.latest(f"{name}.login")) == {"user": b"ann\n"}
+
+
+@each_engine
 def test_a_command_that_times_out_can_save_its_work(project, engine):
     save = 'sleep 0.5; echo saved > "$CHRONOS_FILES/state"; exit 0'
     project.write({"work.sh": f"#!/bin/sh\ntrap '{save}' TERM\nwhile :; do sleep 0.1; done"})

@@ -208,6 +208,39 @@ def test_a_token_in_a_command_s_header_is_hidden_wherever_its_login_repeats_it(
     assert "l0gin-t0k3n" not in json.dumps([steps, run])
 
 
+@on_each_machine
+@pytest.mark.parametrize(
+    ("line", "read"),
+    [
+        ('echo "$T"', "output"),
+        ("""echo "{\\"t\\": \\"$T\\", \\"user\\": \\"reporting\\"}" """, "output.t"),
+        ('echo "t=$T" >> $CHRONOS_OUTPUT', "outputs.t"),
+        ('echo "$T"; echo disk full; exit 1', "output.t"),
+    ],
+    ids=["text", "field", "named", "failed"],
+)
+def test_a_login_s_file_with_its_token_is_not_stored(run_steps, node, labels, line, read, tmp_path):
+    files = 'echo "got $T" > $CHRONOS_FILES/session; echo reporting > $CHRONOS_FILES/user'
+    steps = run_steps(
+        login=script(f"T=$(echo 1zW4tRv7PmL2qK9x | rev); {files}; {line}", labels),
+        use=script("true", API_TOKEN=f"${{{{ steps.login.{read} }}}}"),
+    )
+    run = node.request("GET", f"/api/v1/executions/{steps['login']['execution_id']}")
+    assert run["status"] == "failed"
+    assert Project(tmp_path, node).files(run) == {"user": b"reporting\n"}
+    assert "x9Kq2LmP7vRt4Wz1" not in json.dumps([steps, run])
+
+
+@pytest.mark.parametrize("name", ["token", "accessToken", "api_key"])
+def test_a_token_is_hidden_in_an_output_that_is_passed_whole(run_steps, node, name, tmp_path):
+    received = tmp_path / "received"
+    line = f"""echo "{{\\"data\\": {{\\"{name}\\": \\"$(echo n3k0t-nig0l | rev)\\"}}}}" """
+    steps = run_steps(login=script(line), use=reader("steps.login.output", received))
+    assert json.loads(received.read_text()) == {"data": {name: "l0gin-t0k3n"}}
+    runs = [node.request("GET", f"/api/v1/executions/{s['execution_id']}") for s in steps.values()]
+    assert "l0gin-t0k3n" not in json.dumps([steps, runs])
+
+
 @pytest.mark.parametrize(("name", "variable"), [("resume_token", "FROM"), ("path", "S3_KEY")])
 def test_a_step_with_an_ordinary_output_keeps_its_log(run_steps, node, name, variable, tmp_path):
     steps = run_steps(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from contextlib import suppress
+from functools import partial
 from http import HTTPStatus
 from typing import Any
 
@@ -56,9 +57,9 @@ class WorkspaceRun(ContainerRun):
         return True
 
     async def fetch_files(self) -> None:
-        archive = self._engine.copy_out(self.name, f"{ROOT}/{RESULTS}")
+        fetch_archive = partial(self._engine.copy_out, self.name, f"{ROOT}/{RESULTS}")
         try:
-            await self.workspace.store(archive, self._secrets)
+            await self.workspace.store(fetch_archive, self._secrets)
         except Refused as refusal:
             if refusal.status == HTTPStatus.INTERNAL_SERVER_ERROR:  # it may still be cleaning up
                 raise ConnectionError(str(refusal)) from None

@@ -158,9 +158,9 @@ class WorkspaceRun(KubernetesRun):
             return
         if not self._is_running(HOLDER):
             raise Refusal("its pod was ended before that")
-        archive = self._run(workspace_pod.pack_script(may_change=may_change))
+        script = workspace_pod.pack_script(may_change=may_change)
         try:
-            await self.workspace.store(archive, self._secrets)
+            await self.workspace.store(lambda: self._run(script), self._secrets)
         except Refusal as refusal:
             # An earlier leader may just have released the pod, which the next try then sees.
             await self._wait_for_change()
