@@ -38,7 +38,7 @@ REPLACED_DETECTORS: Final = {
     "level_shift": "lasting_change",
     "pattern_change": "lasting_change",
 }
-"""The detectors of earlier releases, whose names are still accepted, and their replacements."""
+"""The former detectors that stored anomalies and settings name, and their replacements."""
 
 
 class Signal(StrEnum):

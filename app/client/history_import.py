@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import PurePath
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from app.client.amounts import check_amounts
 from app.client.api import ApiClient
@@ -188,10 +188,9 @@ def import_lines(
     matching = {name: value for name, value in matching.items() if value}
     for numbers, documents in _batches(lines, plan, reading, account):
         if documents:
-            # Not `import_history`: scripts may pass the legacy client.
             body = {"label": label, "executions": documents, "dry_run": dry_run, **matching}
-            response = client.request(
-                "POST", "/api/v1/history/import", document=body, key=new_request_id()
+            response = client.import_history(
+                cast("types.HistoryImport", body), idempotency_key=new_request_id()
             )
             account.add(response, numbers)
         yield account

@@ -31,7 +31,7 @@ from app.features.advice.documents import (
 )
 from app.features.advice.outcomes import applied, last_trial, predicted_saving
 from app.features.advice.ranking import (
-    RELEASED_PARTS,
+    DEFAULT_PARTS,
     JobAdvice,
     advice_for,
     dismissal_key,
@@ -148,7 +148,7 @@ async def apply_recommendations(
     if (earlier := services.gate.proposer.earlier_result(key)) is not None:
         return answer(_applied_advice(services, job, earlier.value))
     advice = await run_in_threadpool(advice_for, services, job, part)
-    rows = list(filter(None, map(advice.find, RELEASED_PARTS if part == "all" else [part])))
+    rows = list(filter(None, map(advice.find, DEFAULT_PARTS if part == "all" else [part])))
     if not rows and part == "all" and advice.find("timeout"):
         reason = "only the timeout has a recommendation, which is applied separately"
         raise Refusal("CONFLICT", f"{reason}: use --part timeout, or part=timeout in the API")

@@ -19,8 +19,8 @@ from app.writes.job_checks import repository_of
 from engine.model.jobs.job import Job
 
 LISTED_MAX: Final = 500
-RELEASED_PARTS: Final = ("schedule", "retry")
-"""The parts that are listed and applied by default, because older clients know only these."""
+DEFAULT_PARTS: Final = ("schedule", "retry")
+"""The parts of a job's advice that are listed and applied unless others are named."""
 
 
 class Ranking(NamedTuple):
@@ -71,7 +71,7 @@ def rank(
         (job, result, document)
         for job, result in jobs
         for document in result.documents
-        if all_parts or document["part"] in RELEASED_PARTS
+        if all_parts or document["part"] in DEFAULT_PARTS
     ]
     found.sort(key=lambda entry: (entry[2]["urgent"], Gain(**entry[2]["gain"])), reverse=True)
     current = (_current(services, *entry) for entry in found)

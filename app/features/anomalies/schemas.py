@@ -182,8 +182,6 @@ class Anomalies(JobIdentity):
     """Whether the job has enough runs for the detector to compute an expected range."""
     verdict: Verdict
     detectors: list[dict[str, Any]]
-    back_tests: list[dict[str, Any]]
-    """Always empty. Earlier releases selected a detector for each job."""
     runs: list[dict[str, Any]]
     deploys: list[dict[str, Any]]
     findings: list[Finding]

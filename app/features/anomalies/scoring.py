@@ -98,7 +98,6 @@ def score_runs(
             }
             for detector_name in names
         ],
-        "back_tests": [],
         "runs": [
             {
                 "execution_id": str(past.ids[index]),

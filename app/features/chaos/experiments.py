@@ -18,7 +18,6 @@ from msgspec import structs
 
 from app.features.chaos.fault_coordinator import FaultCoordinator
 from app.features.chaos.queries import DueRuns, OpenRun, watched_jobs
-from app.writes.refused import Refused
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
@@ -310,10 +309,7 @@ class ExperimentRunner:
             if self._node != node and now < trial.until_us:
                 return _Observation(True, f"{self._node} took over from {node}")
             return _Observation(False, "no other node became the leader in time")
-        try:
-            effects = await self._orders.effects(node)
-        except Refused as error:
-            return _Observation(False, str(error))
+        effects = await self._orders.effects(node)
         if effects is None:
             return _Observation(False, f"{node} does not respond", is_silent=True)
         if fault == RESTART:

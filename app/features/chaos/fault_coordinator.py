@@ -111,22 +111,13 @@ class FaultCoordinator:
             await self._send(node, structs.replace(order, ends=True))
 
     async def effects(self, node: str) -> Effects | None:
-        """Return what a node has observed of injected faults, or None if it does not respond.
-
-        Raises:
-            Refused: the node's release does not report the effects of faults.
-        """
+        """Return what a node has observed of injected faults, or None if it does not respond."""
         if node == self._node:
             return self._injector.effects()
         try:
             return convert(await self._call_node(node, "GET"), Effects)
-        except httpx.HTTPStatusError as error:
-            if error.response.status_code == httpx.codes.METHOD_NOT_ALLOWED:
-                message = f"{node} runs a release that does not report the effects of faults"
-                raise Refused("CONFLICT", message) from None
         except httpx.HTTPError, Refused:
-            pass
-        return None
+            return None
 
     async def _send(self, node: str, order: FaultOrder) -> str:
         """Ask a node to inject a fault. Return the reason if it certainly did not."""

@@ -82,15 +82,15 @@ class ClusterStatus(ResponseModel):
     the cluster's time, if this node knows. `clock_agrees` is whether that offset is small enough
     for the node to lead. `version` is the version that the node reported when it last started, or
     null if it has never joined. `failing_tasks` lists its failing background tasks, each with
-    `name`, `state`, `restarts`, `error` and `failing_items`, and is null if the node is unreachable
-    or runs an older release. `voter` is false while a node is joining.
+    `name`, `state`, `restarts`, `error` and `failing_items`, and is null if the node is
+    unreachable. `voter` is false while a node is joining.
     `lag` is the number of log entries that it lacks, and `progress`
     describes how far it is while it catches up. Both can be a few seconds old.
     """
     history: HistoryStatus
     """How up to date this node's run history is with the Raft log."""
     cluster_id: NotRequired[Annotated[str, Field(default="")]]
-    """The cluster's ID. It is empty until all nodes run a release that supports one."""
+    """The cluster's ID. It is empty until the first leader has recorded one."""
     uptime_s: NotRequired[Annotated[float, Field(default=0.0)]]
     version: NotRequired[Annotated[str, Field(default="")]]
     epoch: NotRequired[Annotated[int, Field(default=0)]]

@@ -22,7 +22,6 @@ from engine.core.lazy_imports import httpx
 
 RECONNECT_DELAY_S: Final = 1.0
 RECONNECT_DELAY_S_MAX: Final = 30.0
-"""Maximum reconnect delay. Connections to an older release without rooms keep failing."""
 log = structlog.get_logger(__name__)
 
 

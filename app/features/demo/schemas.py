@@ -29,7 +29,7 @@ class DemoLoaded(ResponseModel):
 class DemoCleared(ResponseModel):
     """The number of demo jobs deleted.
 
-    Their runs are deleted too, unless the caller lacks `admin:cluster` or a node is not upgraded.
+    Their runs are deleted too, unless the caller lacks `admin:cluster`.
 
     If the demo company was loaded, `resources` counts its other resources that were deleted, and
     `in_use` lists those that remain because a job or resource of a user refers to them.

@@ -1,4 +1,4 @@
-"""Writes the logs that arrive as text: from targets' callbacks, and from outdated workers."""
+"""Writes the logs that arrive as text, in the callbacks of targets."""
 
 from __future__ import annotations
 

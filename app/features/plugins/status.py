@@ -107,7 +107,7 @@ def merge_installed(nodes: Sequence[Document]) -> list[InstalledExtension]:
     """List the installed Python extensions, with the nodes that can use each and any error."""
     merged: dict[tuple[str, ...], InstalledExtension] = {}
     for node in nodes:
-        for extension in node.get("installed", ()):  # older releases do not report this
+        for extension in node["installed"]:
             key = extension["adds"], extension["name"], extension["package"], extension["version"]
             entry = merged.setdefault(key, extension | {"nodes": []})
             entry["problem"] = entry["problem"] or extension["problem"]

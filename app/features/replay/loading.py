@@ -105,10 +105,7 @@ def _workflow_attempt(
 
 
 def _result(step: PastStep, run: Mapping[str, Any] | None, started_us: int) -> dict[str, Any]:
-    """Describe the result of a workflow step as a recorded step.
-
-    Its kind is `response`, because the CLIs of earlier releases reject kinds that they do not know.
-    """
+    """Describe the result of a workflow step as a recorded step of the kind `response`."""
     attempts = run["attempts_detail"] if run else []
     recorded = {row["kind"]: row["detail"] for last in attempts[-1:] for row in last["steps"]}
     response = recorded.get("response", {})

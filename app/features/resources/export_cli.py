@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
-from http import HTTPStatus
 from pathlib import Path
 from typing import Annotated, Any, Final
 
@@ -143,8 +142,6 @@ def _jobs(
     client: ApiClient, namespace: str | None, host: str | None, *, compact: bool
 ) -> list[Any]:
     """Return the jobs. Those whose fire times derive from their ID get it as their seed."""
-    if not (compact or _has_compact_form(client)):
-        return [*client.jobs.list(namespace=namespace, host=host)]
     jobs: list[Any] = [*client.jobs.list(namespace=namespace, host=host, compact=True)]
     for job in jobs:
         if compact:
@@ -152,17 +149,6 @@ def _jobs(
         if depends_on_job_id(job["schedule"]):
             (job["compact"] if compact else job).setdefault("schedule_seed", job["id"])
     return jobs
-
-
-def _has_compact_form(client: ApiClient) -> bool:
-    """Return whether the node knows the parameter `compact`, and with it `schedule_seed`."""
-    try:
-        client.jobs.list(compact=True, limit=1).first()
-    except ApiError as error:
-        if error.status != HTTPStatus.BAD_REQUEST:
-            raise
-        return False
-    return True
 
 
 def _compact(kind: str, item: Document) -> Document:

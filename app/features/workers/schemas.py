@@ -38,7 +38,7 @@ class Worker(ResponseModel):
     since: str | None
     last_seen: str | None
     users: NotRequired[list[str]]
-    """Whom commands may run as. This and the following are empty for an outdated worker."""
+    """Whom commands may run as. This and the following are empty until its first claim."""
     modes: NotRequired[list[str]]
     timezone: NotRequired[str]
     booted_at: NotRequired[str | None]

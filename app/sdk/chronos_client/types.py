@@ -164,8 +164,6 @@ class Anomalies(TypedDict):
     """Whether the job has enough runs for the detector to compute an expected range."""
     verdict: Verdict
     detectors: list[dict[str, Any]]
-    back_tests: list[dict[str, Any]]
-    """Always empty. Earlier releases selected a detector for each job."""
     runs: list[dict[str, Any]]
     deploys: list[dict[str, Any]]
     findings: list[Finding]
@@ -2196,14 +2194,14 @@ class ClusterStatus(TypedDict):
     small enough for the node to lead. `version` is the version that the node reported when
     it last started, or null if it has never joined. `failing_tasks` lists its failing
     background tasks, each with `name`, `state`, `restarts`, `error` and `failing_items`, and
-    is null if the node is unreachable or runs an older release. `voter` is false while a
-    node is joining. `lag` is the number of log entries that it lacks, and `progress`
-    describes how far it is while it catches up. Both can be a few seconds old.
+    is null if the node is unreachable. `voter` is false while a node is joining. `lag` is
+    the number of log entries that it lacks, and `progress` describes how far it is while it
+    catches up. Both can be a few seconds old.
     """
     history: HistoryStatus
     """How up to date this node's run history is with the Raft log."""
     cluster_id: NotRequired[str]
-    """The cluster's ID. It is empty until all nodes run a release that supports one."""
+    """The cluster's ID. It is empty until the first leader has recorded one."""
     uptime_s: NotRequired[float]
     version: NotRequired[str]
     epoch: NotRequired[int]
@@ -2967,7 +2965,7 @@ class Deletion(TypedDict):
 class DemoCleared(TypedDict):
     """The number of demo jobs deleted.
 
-    Their runs are deleted too, unless the caller lacks `admin:cluster` or a node is not upgraded.
+    Their runs are deleted too, unless the caller lacks `admin:cluster`.
 
     If the demo company was loaded, `resources` counts its other resources that were deleted, and
     `in_use` lists those that remain because a job or resource of a user refers to them.
@@ -13099,7 +13097,7 @@ class Worker(TypedDict):
     since: str | None
     last_seen: str | None
     users: NotRequired[list[str]]
-    """Whom commands may run as. This and the following are empty for an outdated worker."""
+    """Whom commands may run as. This and the following are empty until its first claim."""
     modes: NotRequired[list[str]]
     timezone: NotRequired[str]
     booted_at: NotRequired[str | None]

@@ -44,10 +44,8 @@ from engine.model.runs.signals import killing_signal
 from engine.model.runs.working_folder import Commits
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
-from engine.model.workflows.step_output import unavailable
 
 _NO_COMMANDS: Final = CommandSettings()
-_TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
 
 STORING_FILES_US: Final = 2 * HOUR_US
 """How long storing, copying and profiling the largest files may take after their command."""
@@ -233,9 +231,7 @@ def result_of_run(
     )
     if not order.captures_output:
         return result
-    # A worker of an earlier release reports only the log, which is usable if it is complete.
-    log = ran.output if ran.written <= command.output else _TRUNCATED_BY_WORKER
-    return with_response(request, result, text_response(ran.output, ran.step_output or log))
+    return with_response(request, result, text_response(ran.output, ran.step_output))
 
 
 def _status(ran: Ran) -> int:

@@ -222,7 +222,7 @@ class WorkflowSteps(Options):
     edges: Annotated[tuple[Edge, ...], Field(max_length=limits.WORKFLOW_EDGES.maximum)] = ()
     """The dependencies between steps. An edge can also be written as "extract -> load" or "load ->
     report: failure"."""
-    # These two are not stored unless they are set, because older nodes would reject them.
+    # These two are not stored unless they are set, so that stored workflows compare as unchanged.
     cleanup_timeout: Annotated[Duration, Field(description=CLEANUP_TIMEOUT, exclude_if=not_)] = ""
     outputs: Annotated[
         dict[str, Any],

@@ -379,7 +379,6 @@ def template_document(template: Template) -> Document:
         "description": template.description,
         "icon": template.icon,
         "tags": list(template.tags),
-        # Omitted if empty, so that an export can be published on an earlier release.
         **({"requirements": list(template.requirements)} if template.requirements else {}),
         **({"check": template.check} if template.check else {}),
         "changes": template.changes,

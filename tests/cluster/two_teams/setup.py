@@ -351,7 +351,7 @@ class Team:
     ) -> bool:
         """Report a command's end as the team's worker, and return whether it was accepted."""
         ran = {"began": True, "exit_status": 0, "output": output, "report": {"files": files}}
-        ran["folder"] = folder
+        ran |= {"folder": folder, "step_output": output}
         ended = {"execution_id": order["execution_id"], "attempt": 1, "took_us": 1, "ran": ran}
         return not (by or self.worker).post(f"workers/{self.name}/report", {"ended": [ended]})[
             "late"

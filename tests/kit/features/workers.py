@@ -56,6 +56,7 @@ async def claim(client: httpx.AsyncClient, path: str = W1, **asked: Any) -> Any:
 
 def run_report(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
     ran = {"began": True, "exit_status": 0, "output": "done"} | ran
+    ran.setdefault("step_output", ran["output"])
     return {"execution_id": run, "attempt": attempt, "took_us": 1_000, "ran": ran}
 
 

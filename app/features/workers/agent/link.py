@@ -29,7 +29,7 @@ CHUNK_BYTES: Final = 1 << 20
 PROBE_S: Final = 2.0
 """How often a node with an open request is probed, and how long it has to respond."""
 STATE_CODES: Final = ("CONFLICT", "NOT_FOUND")
-"""Error codes about the worker's registration. Nodes that are not upgraded also return them."""
+"""Error codes about the worker's registration."""
 
 
 class NoNodeAvailable(ChronosError):
