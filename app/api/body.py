@@ -24,7 +24,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.limits.limit import MIB, Limit
 from engine.model.jobs.job import Document
 from engine.model.validation.checked import problems_of
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 YAML_TYPES: Final = frozenset(
     {"application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml"}

@@ -25,8 +25,8 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import IdempotentRequestId, Instant, new_request_id
 from engine.guard.caller import Caller, access_of
 from engine.model.jobs.canary import Canary
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.tags import split_tag
 from engine.model.jobs.target_document import heartbeat_with_key
 from engine.model.pause import Pause, ScopeKind

@@ -7,6 +7,8 @@ it in `/openapi.json`. Response models are typed dictionaries, so they cost noth
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from types import new_class
 from typing import (
     Annotated,
     Any,
@@ -46,6 +48,29 @@ class ResponseModel(TypedDict):
 
     A docstring below a field becomes its description in the OpenAPI document.
     """
+
+
+def with_fields_of[R](model: Any) -> Callable[[R], R]:
+    """Return a decorator that gives a response the fields of a `DocumentModel`, before its own."""
+    docstrings, fields = field_docstrings(model), {}
+    for name, field in model.model_fields.items():
+        key = field.alias or name
+        described = Field(
+            field.get_default(call_default_factory=True) if model.shows_default(name) else ...,
+            description=docstrings.get(name) or field.description,
+            json_schema_extra=field.json_schema_extra,
+        )
+        kind = Annotated[field.annotation, *field.metadata, described]  # type: ignore[name-defined]
+        fields[key] = kind if key in model.REQUIRED else NotRequired[kind]
+    base = TypedDict(f"{model.__name__}Fields", fields)  # type: ignore[misc]  # made at run time
+
+    def extend(response: Any) -> Any:
+        names = {"__doc__": response.__doc__, "__module__": response.__module__}
+        return new_class(
+            response.__name__, (base, response), exec_body=lambda body: body.update(names)
+        )
+
+    return extend
 
 
 class JobIdentity(ResponseModel):

@@ -29,7 +29,7 @@ from engine.history.queries.fire_times import (
 )
 from engine.history.queries.work import work_of
 from engine.history.readable import Readable
-from engine.model.jobs.document import document_timing
+from engine.model.jobs.document import parse_timing
 from engine.model.pause_document import describe_pause
 from engine.model.resource import SEMAPHORE
 from engine.model.runs.context import first_context
@@ -216,7 +216,7 @@ def _with_outcome(
 
 def _schedule(view: View, change: JobChange, job_id: JobId, at_us: Instant) -> Schedule | None:
     try:
-        spec, job = document_timing(change.config), view.job(job_id)
+        spec, job = parse_timing(change.config), view.job(job_id)
         spans = [span for span in job.past if at_us <= span.until_us] if job else []
         if job and any(spec.schedule in (span.schedule, span.tried) for span in spans):
             return view.fires(job)  # it remembers the trials and moves since then
@@ -350,13 +350,13 @@ def _was_moved(case: _Evidence, change: JobChange) -> bool:
     job, canary = case.view.job(case.job_id), case.view.canary(case.job_id)
     if not ((job and job.past) or (canary and canary.rule.trial)):
         return False
-    unmoved = case.view.fires_of(document_timing(change.config), "")
+    unmoved = case.view.fires_of(parse_timing(change.config), "")
     return unmoved.next_after(case.at_us - 1) == case.at_us
 
 
 def _exceeded_bound(change: JobChange, at_us: Instant) -> str:
     """Describe the start or end date that excludes a time, or return "" if neither does."""
-    spec = document_timing(change.config)
+    spec = parse_timing(change.config)
     if spec.starts_us is not None and at_us < spec.starts_us:
         return f"starts_at is {rfc3339(spec.starts_us)}"
     if spec.ends_us is not None and at_us >= spec.ends_us:
@@ -366,7 +366,7 @@ def _exceeded_bound(change: JobChange, at_us: Instant) -> str:
 
 def _closure(view: View, change: JobChange, job_id: JobId, at_us: Instant) -> str:
     """Describe the calendar closure that removed a fire time, or return "" if none did."""
-    spec = document_timing(change.config)
+    spec = parse_timing(change.config)
     calendar = view.calendar(spec.calendar)
     if calendar is None or schedule_of(spec.timing, job_id).next_after(at_us - 1) != at_us:
         return ""

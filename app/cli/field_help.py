@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from app.cli.output import columns_of
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 Schema = Mapping[str, Any]
 

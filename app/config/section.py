@@ -12,7 +12,7 @@ from pydantic.fields import FieldInfo
 from pydantic_settings import NoDecode
 
 from app.config.values import split_list
-from engine.model.validation.reader import match_spelling
+from engine.model.validation.hints import match_spelling
 
 
 def is_plain_list(field: FieldInfo) -> bool:

@@ -16,7 +16,7 @@ from app.sdk.chronos_client.step_runner import ENTRY_VARIABLE, INPUTS_VARIABLE, 
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.image_form import ENGINES, IMAGE_FIELDS, MACHINE_OPTIONS, target_in_image
 from engine.model.jobs.pipelines import STEP_COMMAND
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 from engine.timing.schedule_words import read_schedule
 
 DESCRIPTION_CHARS_MAX: Final = 2_000

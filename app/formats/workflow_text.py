@@ -12,7 +12,7 @@ from app.formats.yaml_fields import read_object
 from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
-from engine.model.jobs.explicit_fields import as_written
+from engine.model.jobs.written_fields import as_written
 from engine.model.workflows.workflow_document import KIND, as_job, as_workflow
 
 Json = dict[str, Any]

@@ -19,7 +19,7 @@ from engine.model.jobs.canary import Handover
 from engine.model.jobs.job import AfterLastRun, Job, JobSpec
 from engine.model.runs.reason import Reason
 from engine.model.targets.heartbeat import period_of
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 from engine.raft.store import Store
 from engine.scheduler.planner import skip_through
 from engine.state.messages.executions import Skip

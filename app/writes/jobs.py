@@ -38,12 +38,12 @@ from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.code import Code
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.explicit_fields import explicit_field_markers, has_cronjob_timeout
 from engine.model.jobs.following import lacks_own_schedule
 from engine.model.jobs.job import TEMPLATE_TAG, Document, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.jobs.job_references import creation_order
 from engine.model.jobs.origin import VersionOrigin
 from engine.model.jobs.short_form import refers_to_template
+from engine.model.jobs.written_fields import explicit_field_markers, has_cronjob_timeout
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
 from engine.state.messages.jobs import (
@@ -456,8 +456,10 @@ class Jobs:
         """Return a job spec that records which fields the user explicitly set to their defaults."""
         written = explicit_field_markers(document, spec, job.spec if job else None, user_fields)
         changed = structs.replace(spec, written=written)
-        if job is None or written == job.spec.written:
+        if job is None:
             return changed
+        if {*written} == {*job.spec.written}:  # their order means nothing
+            return structs.replace(spec, written=job.spec.written)
         if has_cronjob_timeout(changed) != has_cronjob_timeout(job.spec):
             return changed
         # Rewriting the same values counts as an edit only if a policy tells the two apart.

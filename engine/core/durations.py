@@ -35,6 +35,7 @@ _FORMAT: Final = (
 )
 
 
+@lru_cache(1024)  # the jobs of a batch repeat a few durations
 def parse_duration(text: str, field: str = "duration") -> int:
     """Parse a duration string into whole microseconds, from 0 up to a century.
 

@@ -20,7 +20,7 @@ from engine.core.files import fsync_file
 from engine.core.ids import Instant
 from engine.logs.space import NOTHING, Disk, Space, file_space
 from engine.model.jobs.code import DIGEST
-from engine.model.validation.reader import NAME
+from engine.model.validation.names import NAME
 
 CHUNK_BYTES: Final = 1 << 20
 PAGE_ENTRIES: Final = 50_000

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.kinds import KINDS
-from engine.model.validation.reader import one_of, shown
+from engine.model.validation.hints import one_of, shown
 from engine.model.workflows import workflow_document
 
 JOB: Final = "job"

@@ -4,19 +4,53 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Annotated, Any
+
+from pydantic import Field
 
 from engine.core import limits
-from engine.core.clock import rfc3339
+from engine.core.clock import SECOND_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.model.pause import Pause, Scope, ScopeKind
-from engine.model.validation.reader import Reader, shown
+from engine.model.validation.document_model import (
+    DocumentModel,
+    Problems,
+)
+from engine.model.validation.field_types import (
+    Moment,
+    Note,
+    Text,
+    duration,
+    text_limit,
+)
+from engine.model.validation.hints import shown
 
 _TAG = re.compile(r"[^=\s]+=\S*")
 _TAG_WITH_COLON = re.compile(r"([^:\s]+):(\S*)")
 _HINT = 'scope: "job:NAMESPACE/NAME", "tag:KEY:VALUE", "namespace:NAME" or "all"'
+
+
+class PauseRequest(DocumentModel):
+    """A request to pause jobs. Without `until` or `for`, the pause lasts indefinitely."""
+
+    REQUIRED = ("scope",)
+
+    scope: Text = ""
+    """The jobs to pause: job:NAMESPACE/NAME, tag:KEY:VALUE, namespace:NAME or all."""
+    namespace: Annotated[str, text_limit(128)] | None = None
+    """Limits the pause of a tag to this namespace. If you may pause jobs in only one, that is the
+    default."""
+    note: Note = ""
+    from_us: Moment = Field(None, alias="from")
+    """Start of the pause (RFC 3339). Defaults to now."""
+    until_us: Moment = Field(None, alias="until")
+    """End of the pause (RFC 3339)."""
+    for_us: Annotated[int, duration(SECOND_US, limits.PAUSE_DURATION.maximum)] | None = Field(
+        None, alias="for"
+    )
+    """Duration of the pause, such as "2h"."""
 
 
 def parse_scope(text: str) -> Scope:
@@ -53,38 +87,32 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
     Raises:
         InvalidDocument: lists every problem in the document.
     """
-    problems: list[Problem] = []
-    reader = Reader(document, "", problems)
-    text, scope = reader.text("scope"), Scope(ScopeKind.ALL)
-    if not text:
-        reader.add_problem("scope", "is missing", _HINT)
+    problems = Problems()
+    request, scope = problems.read(PauseRequest, document), Scope(ScopeKind.ALL)
+    if request.scope:
+        with problems.collected():
+            scope = parse_scope(request.scope)
     else:
-        try:
-            scope = parse_scope(text)
-        except InvalidDocument as error:
-            problems += error.problems
-    if namespace := reader.text("namespace", most=128):
+        problems.add("scope", "is missing", _HINT)
+    if request.namespace:
         if scope.kind is not ScopeKind.TAG:
-            reader.add_problem("namespace", "is only for the pause of a tag", "leave it out")
-        scope = Scope(scope.kind, scope.value, namespace)
-    start, until = reader.moment("from"), reader.moment("until")
-    from_us = now_us if start is None else start
-    length = reader.duration("for", 0, low=1_000_000, high=limits.PAUSE_DURATION.maximum)
-    if length and until is not None:
-        reader.add_problem("for", "cannot be combined with until", "remove one of the two")
-    if length:
-        # round up: whole seconds read better
-        until = -(-(from_us + length) // 1_000_000) * 1_000_000
-    if start is not None and start < now_us:
-        reader.add_problem(
-            "from", "is in the past", "give a future time, or leave it out to start now"
-        )
-    if until is not None and until <= from_us:
-        reader.add_problem("until", "is not after the start of the pause", "use a later time")
-    note = reader.text("note", most=limits.NOTE.maximum)
-    reader.close()
-    InvalidDocument.raise_if_any(problems)
-    return Pause(id=identity, scope=scope, from_us=from_us, until_us=until, note=note, by=by)
+            problems.add("namespace", "is only for the pause of a tag", "leave it out")
+        scope = Scope(scope.kind, scope.value, request.namespace)
+    from_us, until_us = now_us if request.from_us is None else request.from_us, request.until_us
+    if request.for_us:
+        if until_us is not None:
+            problems.add("for", "cannot be combined with until", "remove one of the two")
+        until_us = (
+            -(-(from_us + request.for_us) // SECOND_US) * SECOND_US
+        )  # whole seconds read better
+    if from_us < now_us:
+        problems.add("from", "is in the past", "give a future time, or leave it out to start now")
+    if until_us is not None and until_us <= from_us:
+        problems.add("until", "is not after the start of the pause", "use a later time")
+    problems.raise_if_any()
+    return Pause(
+        id=identity, scope=scope, from_us=from_us, until_us=until_us, note=request.note, by=by
+    )
 
 
 def pause_document(pause: Pause, now_us: Instant, job_name: str = "") -> Document:

@@ -20,10 +20,10 @@ from app.formats.document import write_yaml
 from engine.model.credentials.command_passwords import passwords_in_command
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.defaults import default_fields
-from engine.model.jobs.document import job_document, parse_job
-from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS
+from engine.model.jobs.document import default_document
 from engine.model.jobs.hidden_commands import COMMAND_OPTIONS
-from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.job_document import omitted_defaults
+from engine.model.jobs.written_fields import ALWAYS_SHOWN_FIELDS
 from engine.model.validation.texts import texts_in
 
 if TYPE_CHECKING:
@@ -156,10 +156,10 @@ def _defaults_of(job: Mapping[str, Any]) -> dict[str, Any]:
 @cache
 def _job_defaults() -> dict[str, Any]:
     """Return the values that a job has for the fields that its document leaves out."""
-    spec, _ = parse_job({"name": "any", "schedule": "@daily", "webhook": {"url": "http://any"}})
-    document = job_document(unsaved_job(spec))
-    del document["webhook"]["url"]
-    document |= {"pause_after_failures": 0, "anomaly_sensitivity": "normal"}
+    document = default_document() | omitted_defaults()
+    document["webhook"] = {
+        name: value for name, value in document["webhook"].items() if name != "url"
+    }
     return {name: value for name, value in document.items() if name not in ALWAYS_SHOWN_FIELDS}
 
 

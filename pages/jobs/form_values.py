@@ -8,10 +8,11 @@ from typing import Any, Final
 from app.console.widgets.target import EMPTY_WEBHOOK
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.defaults import default_fields
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.following import lacks_own_schedule
 from engine.model.jobs.job import unsaved_job
-from engine.model.jobs.target_document import AUTH_TYPES
+from engine.model.jobs.job_document import job_document
+from engine.model.jobs.target_fields import AUTH_TYPES
 from pages.jobs.job_defaults import NEW_JOB
 from pages.jobs.job_inputs import INPUT_FIELDS
 from pages.jobs.periods import COVERS

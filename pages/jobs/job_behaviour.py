@@ -10,7 +10,7 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.widgets.target import choice_field, has_error, show_field_error, text_field
 from engine.core import limits
-from engine.model.jobs.document import FAILURES_MAX
+from engine.model.jobs.fields import FAILURES_MAX
 from engine.model.jobs.job import (
     COMMAND,
     Concurrency,

@@ -8,23 +8,14 @@ from typing import Any, Final
 from app.console.drafts import Draft
 from app.console.widgets.target import EMPTY_WEBHOOK, has_error
 from engine.model.jobs.defaults import default_fields, defaults_for
-from engine.model.jobs.document import READ_ONLY, job_document, parse_job
-from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.document import default_document
+from engine.model.jobs.job_document import omitted_defaults
 
-
-def _new_job() -> dict[str, Any]:
-    spec, enabled = parse_job({"name": "any", "schedule": "@daily", "url": "http://any"})
-    document = job_document(unsaved_job(spec, enabled=enabled))
-    return {name: value for name, value in document.items() if name not in READ_ONLY} | {
-        "name": "",
-        "schedule": "",
-        "webhook": EMPTY_WEBHOOK,
-        "pause_after_failures": spec.pause_after_failures,
-        "anomaly_sensitivity": spec.anomaly_sensitivity.value,
-    }
-
-
-NEW_JOB: Final = _new_job()
+NEW_JOB: Final = (
+    default_document()
+    | {name: omitted_defaults()[name] for name in ("pause_after_failures", "anomaly_sensitivity")}
+    | {"name": "", "schedule": "", "webhook": EMPTY_WEBHOOK}
+)
 
 
 def target_defaults(protocol: str, values: Mapping[str, Any]) -> dict[str, Any]:

@@ -11,7 +11,7 @@ import streamlit as st
 
 from app.console.session import Console
 from engine.model.jobs.tags import split_tag
-from engine.model.jobs.target_document import SLO_MAX, SLO_MIN
+from engine.model.jobs.target_fields import SLO_MAX, SLO_MIN
 from pages.jobs.definition import portable_document, protocol_of
 from pages.jobs.job_defaults import NEW_JOB
 

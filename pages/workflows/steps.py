@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 import streamlit as st
-from pydantic import TypeAdapter
 
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -15,8 +14,8 @@ from app.console.widgets.layout import section
 from app.console.widgets.options import unused_options
 from app.console.widgets.references import has_scheme, reference_choices
 from app.console.widgets.schema_form import Choices, schema_form
-from app.features.jobs.target_schemas import Webhook
 from app.formats.yaml_editing import YamlPath
+from engine.model.jobs.target_fields import Webhook
 from engine.model.targets.workflow import CONFIGS, Node
 from engine.model.workflows.workflow_document import SCRIPT, STEP_JOB_FIELDS
 from pages.workflows.canvas.editor_state import CanvasState
@@ -104,7 +103,7 @@ def _schema_for_type(console: Console, kind: str) -> tuple[Json | None, Sequence
     if kind in CONFIGS:
         return CONFIGS[kind].model_json_schema(), ()
     if kind == "http":
-        return TypeAdapter(Webhook).json_schema(), ("http", "https")
+        return Webhook.model_json_schema(), ("http", "https")
     protocol_name = "command" if kind == SCRIPT else kind
     for protocol in console.client.list_protocols()["protocols"]:
         if protocol["name"] == protocol_name:

@@ -15,7 +15,7 @@ from typing import Any
 
 from engine.core.clock import rfc3339
 from engine.core.ids import execution_id
-from engine.model.jobs.document import document_timing
+from engine.model.jobs.document import parse_timing
 from engine.timing.schedule import Schedule
 from tests.torture.records import PAUSE_S, Attempt, Change, Evidence, Finding, Run, Write
 
@@ -90,7 +90,7 @@ def stretches(
     write_times = _write_times(changes, writes)
     for change in changes:
         is_deleted = change.change == "deleted"
-        spec = document_timing(change.config)
+        spec = parse_timing(change.config)
         fresh = (spec.timing, spec.calendar, spec.on_closed if spec.calendar else None)
         moved, enabled = fresh != timing, bool(change.config["enabled"]) and not is_deleted
         moments = write_times.get(change.index, (change.recorded_us, change.recorded_us))

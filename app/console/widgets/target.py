@@ -15,7 +15,7 @@ from app.console.widgets.schema_form import pairs_of, pairs_text
 from app.console.widgets.webhook_options import parse_status_codes, webhook_options
 from engine.model.jobs.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
 from engine.model.jobs.tags import split_tag
-from engine.model.jobs.target_document import REPORT_FORMATS
+from engine.model.jobs.target_fields import REPORT_FORMATS
 
 METHODS: Final = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"]
 EMPTY_WEBHOOK: Final[dict[str, Any]] = {

@@ -53,8 +53,8 @@ from app.node.services import Services
 from app.writes.followers import allows_trial
 from engine.core.clock import DAY_US, rfc3339
 from engine.history.queries.job_patterns import hourly_starts
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.shift import hours_of

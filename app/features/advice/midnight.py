@@ -10,8 +10,8 @@ from msgspec import structs
 
 from engine.core.clock import DAY_US, HOUR_US
 from engine.core.ids import Instant
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job_document import job_document
 from engine.state.job_graph import with_followers
 from engine.state.view import View
 from engine.timing.periods import Covers, Dates

@@ -34,9 +34,9 @@ from engine.history.queries.version_origins import (
     version_configs,
     versions_by_origin,
 )
-from engine.model.jobs.document import job_document
 from engine.model.jobs.following import with_upstream_timing
 from engine.model.jobs.job import Document, Job, JobSpec, WindowStart
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.origin import OriginKind, PredictedPeak, VersionOrigin
 from engine.state.job_graph import upstream_of, with_followers
 from engine.state.view import View

@@ -7,7 +7,8 @@ from typing import Annotated, Any, Final, Literal, NotRequired
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
-from app.features.jobs.schemas import Job, RetryPolicy
+from app.features.jobs.schemas import Job
+from engine.model.jobs.part_fields import RetryPolicy
 
 TRIAL_RUNS: Final = 7
 TRIAL_RUNS_MIN: Final = 4

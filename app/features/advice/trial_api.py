@@ -7,7 +7,7 @@ from msgspec import structs
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import body_of, read_object
+from app.api.body import read_model
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, optional_body
 from app.api.job_lookup import find_job
@@ -15,7 +15,7 @@ from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.advice.outcomes import predicted_saving
 from app.features.advice.ranking import advice_for, allowed_moves
-from app.features.advice.schemas import TRIAL_RUNS, TRIAL_RUNS_MAX, TRIAL_RUNS_MIN, TrialRequest
+from app.features.advice.schemas import TrialRequest
 from app.features.canaries.trials import move_obstacle, start_delay_us
 from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job as JobShape
@@ -24,13 +24,11 @@ from app.writes.followed_jobs import followed_file
 from app.writes.followers import allows_trial
 from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, MINUTE_US
-from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.canary import CanaryRule, TimeTrial, TrialClaim
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.model.kinds.rule import is_within, span_of
-from engine.model.validation.reader import Reader
 from engine.timing.interval import shortest_interval
 from engine.timing.local_days import wall_at
 from engine.timing.moves import Move, find_move
@@ -59,16 +57,13 @@ async def start_trial(
     A trial is a canary. Follow it, or end it early, under `/api/v1/jobs/{ref}/canary`.
     """
     services = services_of(request)
-    problems: list[Problem] = []
-    reader = Reader(await read_object(request) if await body_of(request) else {}, "", problems)
-    schedule, hours = reader.text("schedule"), reader.text("hours")
-    runs = reader.number("runs", TRIAL_RUNS, TRIAL_RUNS_MIN, TRIAL_RUNS_MAX, int)
-    reader.close()
-    InvalidDocument.raise_if_any(problems)
+    wanted = await read_model(request, TrialRequest)
     job = find_job(services, ref)
     if services.gate.proposer.earlier_result(key) is not None:
         return answer(job_model(services, job), 201)
-    schedule, move, origin, claim = await run_in_threadpool(_plan, services, job, schedule, hours)
+    schedule, move, origin, claim = await run_in_threadpool(
+        _plan, services, job, wanted.schedule, wanted.hours
+    )
     trial = TimeTrial(is_later=move.is_later, period_us=shortest_interval(move.old) or DAY_US)
     changed = await services.gate.jobs.update(
         job.id,
@@ -80,7 +75,7 @@ async def start_trial(
         said={"schedule": schedule},
         canary=CanaryRule(
             steps=(50,),
-            good_runs=runs,
+            good_runs=wanted.runs,
             trial=trial,
             claim=claim,
         ),

@@ -13,8 +13,9 @@ from app.api.routing import ApiRouter
 from app.features.assistant.drafting import DraftRequest, draft_job_from_sentence, job_plan
 from app.features.assistant.schemas import JobPlan, Parsed, ParseResult, Sentence, ToPlan
 from engine.core import limits
-from engine.core.errors import InvalidDocument, Problem
-from engine.model.validation.reader import Reader
+from engine.model.validation.document_model import (
+    read_document,
+)
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
 
@@ -50,14 +51,8 @@ async def parse_simply(request: Request) -> Reply[ParseResult]:
 
 
 async def _draft_from_request(request: Request) -> Parsed:
-    problems: list[Problem] = []
-    reader = Reader(await read_object(request), "", problems)
-    query = DraftRequest(
-        reader.text("input"),
-        reader.text("timezone") or "UTC",
-        reader.text("namespace") or "default",
-    )
-    InvalidDocument.raise_if_any(problems)
+    sentence = read_document(Sentence, await read_object(request))
+    query = DraftRequest(sentence.input, sentence.timezone, sentence.namespace)
     if not query.sentence.strip():
         raise invalid("input", "is missing", "such as: call https://example.com every day at 6am")
     return await draft_job_from_sentence(request, query)

@@ -36,8 +36,9 @@ from app.node.services import Services
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import job_document, parse_timing
+from engine.model.jobs.document import parse_timing
 from engine.model.jobs.job import Document, Job, unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.timing.dialects import Dialect
 from engine.timing.explain import explain
 from engine.timing.parse import MANUALLY, REBOOT

@@ -14,7 +14,7 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import services_of
 from app.api.envelope import errors, json_body
-from app.api.problems import Reply, answer
+from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.assistant.model import ModelResponseError, ask_model
 from app.features.assistant.model_checks.queries import sql_disagreement
@@ -29,9 +29,11 @@ from app.features.assistant.settings import AssistantSettings
 from app.features.sql.saved_queries import Query, all_queries, stored_queries
 from app.node.services import Services
 from engine.core.clock import rfc3339
-from engine.core.errors import ChronosError, InvalidDocument, Problem
+from engine.core.errors import ChronosError, InvalidDocument
 from engine.history.storage.views import published_schema
-from engine.model.validation.reader import Reader
+from engine.model.validation.document_model import (
+    read_document,
+)
 from engine.timing.zones import find_zone
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="execution:read", tags=["assistant"])
@@ -69,14 +71,11 @@ It reads the runs only once. One job is enough to make its namespace known.
 @router.post("/query", responses=errors(400), openapi_extra=json_body(Question))
 async def ask_history(request: Request) -> Reply[Statement]:
     """Translate a question about run history into SQL. Run it with `POST /api/v1/sql`."""
-    services, problems = services_of(request), list[Problem]()
-    reader = Reader(await read_object(request), "", problems)
-    question = reader.text("input")
-    timezone = reader.text("timezone") or "UTC"
-    if not question.strip() and not problems:
-        reader.add_problem("input", "is missing", "such as: which jobs failed last night?")
-    InvalidDocument.raise_if_any(problems)
-    zone = ZoneInfo(find_zone(timezone).name)
+    services, asked = services_of(request), read_document(Question, await read_object(request))
+    question = asked.input
+    if not question.strip():
+        raise invalid("input", "is missing", "such as: which jobs failed last night?")
+    zone = ZoneInfo(find_zone(asked.timezone).name)
     now = datetime.fromtimestamp(services.clock.now_us() / 1e6, zone)
     if saved := _saved_query_titled(question, stored_queries(services.view)):
         return answer(_saved_response(saved))

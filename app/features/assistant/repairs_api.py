@@ -19,7 +19,7 @@ from app.api.body import read_object
 from app.api.deps import services_of
 from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
-from app.api.problems import Reply, answer
+from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.assistant.schemas import (
     FailureGroup,
@@ -33,12 +33,13 @@ from app.features.assistant.schemas import Repair as RepairShape
 from app.node.services import Services
 from app.writes.job_refs import lookup_job, similar_jobs
 from engine.core.clock import DAY_US, rfc3339
-from engine.core.errors import InvalidDocument, Problem
 from engine.history.queries.recoveries import FailureRecovery, failures_of
 from engine.model.jobs.health import Health
 from engine.model.jobs.job import Job
 from engine.model.runs.reason import Reason
-from engine.model.validation.reader import Reader
+from engine.model.validation.document_model import (
+    read_document,
+)
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="execution:read", tags=["assistant"])
 
@@ -76,16 +77,11 @@ async def troubleshoot(request: Request) -> Reply[Repairs]:
     Without a job, the suggestions are based on the error alone. `change` is a merge patch: preview
     it with `POST /api/v1/assistant/plan`, and apply it with `PATCH /api/v1/jobs/{job_id}`.
     """
-    services, problems = services_of(request), list[Problem]()
-    reader = Reader(await read_object(request), "", problems)
-    error = f"{reader.text('error_type')} {reader.text('error_message')}".strip()
-    reported = ReportedFailure(error, reader.number("status_code", 0, 0, 999, int))
-    ref = reader.text("job_id")
+    services, trouble = services_of(request), read_document(Trouble, await read_object(request))
+    error, ref = f"{trouble.error_type} {trouble.error_message}".strip(), trouble.job_id
+    reported = ReportedFailure(error, trouble.status_code)
     if not (ref or error or reported.status_code):
-        reader.add_problem(
-            "job_id", "is missing", "send a job_id, an error_message or a status_code"
-        )
-    InvalidDocument.raise_if_any(problems)
+        raise invalid("job_id", "is missing", "send a job_id, an error_message or a status_code")
     job = find_job(services, ref) if ref else None
     return answer(await run_in_threadpool(_repairs, services, job, reported))
 
@@ -100,14 +96,11 @@ async def suggest_fix(request: Request) -> Reply[Repairs]:
 
     The job name, status code and error are extracted from the text.
     """
-    services, problems = services_of(request), list[Problem]()
-    reader = Reader(await read_object(request), "", problems)
-    description, namespace = reader.text("problem"), reader.text("namespace")
-    context = reader.take("context")
+    services, asked = services_of(request), read_document(ProblemShape, await read_object(request))
+    description, namespace = asked.problem, asked.namespace
     if not description.strip():
-        reader.add_problem("problem", "is missing", "such as: orders-backup fails with 503")
-    InvalidDocument.raise_if_any(problems)
-    text = f"{description} {str(context or '')[:CONTEXT_MAX]}"
+        raise invalid("problem", "is missing", "such as: orders-backup fails with 503")
+    text = f"{description} {str(asked.context or '')[:CONTEXT_MAX]}"
     code = _CODE.search(text)
     reported = ReportedFailure(text, int(code[0]) if code else 0)
     job = await run_in_threadpool(_job_in, services, text, namespace)

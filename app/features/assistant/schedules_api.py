@@ -10,7 +10,7 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import services_of
 from app.api.envelope import errors, json_body
-from app.api.problems import Reply, answer
+from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.assistant.drafting import schedule_preview
 from app.features.assistant.quiet_minutes import DAYS, quiet_slots
@@ -22,8 +22,10 @@ from app.features.assistant.schemas import (
     WorkToSchedule,
 )
 from app.node.services import Services
-from engine.core.errors import InvalidDocument, Problem
-from engine.model.validation.reader import Reader
+from engine.core.errors import InvalidDocument
+from engine.model.validation.document_model import (
+    read_document,
+)
 from engine.timing.explain import explain
 from engine.timing.parse import Timing, is_reboot
 
@@ -44,7 +46,7 @@ class TextWithTimezone(NamedTuple):
 )
 async def explain_schedule(request: Request) -> Reply[ExplainedSchedule]:
     """Describe a schedule in words, with its next ten fire times and daylight saving effects."""
-    query = await _read_text_and_timezone(request, "schedule", "25 2 * * MON-FRI")
+    query = await _read_text_and_timezone(request, Schedule, "25 2 * * MON-FRI")
     return answer(_explain(services_of(request), query))
 
 
@@ -55,7 +57,7 @@ async def explain_schedule(request: Request) -> Reply[ExplainedSchedule]:
 )
 async def validate_schedule(request: Request) -> Reply[CheckedSchedule]:
     """Validate a schedule, and explain what it means or what is wrong with it."""
-    query = await _read_text_and_timezone(request, "schedule", "25 2 * * MON-FRI")
+    query = await _read_text_and_timezone(request, Schedule, "25 2 * * MON-FRI")
     try:
         result = _explain(services_of(request), query)
     except InvalidDocument as error:
@@ -76,18 +78,18 @@ async def validate_schedule(request: Request) -> Reply[CheckedSchedule]:
 async def suggest_schedule(request: Request) -> Reply[Suggested]:
     """Suggest schedules for a described task, at minutes when few other jobs start."""
     query = await _read_text_and_timezone(
-        request, "description", "nightly backup of the orders database"
+        request, WorkToSchedule, "nightly backup of the orders database"
     )
     return answer(await run_in_threadpool(_suggest, services_of(request), query))
 
 
-async def _read_text_and_timezone(request: Request, field: str, example: str) -> TextWithTimezone:
-    problems = list[Problem]()
-    reader = Reader(await read_object(request), "", problems)
-    query = TextWithTimezone(reader.text(field), reader.text("timezone") or "UTC")
+async def _read_text_and_timezone(
+    request: Request, model: type[Schedule | WorkToSchedule], example: str
+) -> TextWithTimezone:
+    body, (field,) = read_document(model, await read_object(request)), model.REQUIRED
+    query = TextWithTimezone(getattr(body, field), body.timezone)
     if not query.text.strip():
-        reader.add_problem(field, "is missing", f"such as: {example}")
-    InvalidDocument.raise_if_any(problems)
+        raise invalid(field, "is missing", f"such as: {example}")
     return query
 
 

@@ -2,25 +2,92 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, NotRequired
+from typing import Annotated, Any, Literal, NotRequired
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, ConfigDict, Field
 
 from app.api.envelope import Detail, ResponseModel, Violation
 from app.features.jobs.apply_schemas import PlannedCost
 from app.features.jobs.schemas import EditEffect, Preview
+from engine.model.validation.document_model import (
+    DocumentModel,
+)
+from engine.model.validation.field_types import (
+    BLANK_IS_DEFAULT,
+    Text,
+    whole_number,
+)
+
+_Zone = Annotated[Text, BLANK_IS_DEFAULT]
 
 
-class Sentence(BaseModel):
+class _Request(DocumentModel):
+    model_config = ConfigDict(extra="ignore")  # as the original's API does
+
+
+class Sentence(_Request):
     """A natural-language request, such as "call https://example.com/run daily at 9am"."""
 
-    input: str = Field(min_length=1)
-    timezone: str = Field(
-        "UTC", description="Time zone to use if the sentence does not specify one."
-    )
-    namespace: str = Field(
-        "default", description="Namespace to use if the sentence does not specify one."
-    )
+    REQUIRED = ("input",)
+
+    input: Text = ""
+    timezone: _Zone = "UTC"
+    """Time zone to use if the sentence does not specify one."""
+    namespace: Annotated[Text, BLANK_IS_DEFAULT] = "default"
+    """Namespace to use if the sentence does not specify one."""
+
+
+class Schedule(_Request):
+    """A schedule expression and its time zone, as written in a job."""
+
+    REQUIRED = ("schedule",)
+
+    schedule: Text = ""
+    timezone: _Zone = "UTC"
+
+
+class WorkToSchedule(_Request):
+    """A natural-language description of a task that needs a schedule."""
+
+    REQUIRED = ("description",)
+
+    description: Text = ""
+    """What the job does, such as: nightly backup of the orders database."""
+    timezone: _Zone = "UTC"
+
+
+class Question(_Request):
+    """A natural-language question about the run history."""
+
+    REQUIRED = ("input",)
+
+    input: Text = ""
+    """The question, such as: which jobs failed last night?"""
+    timezone: _Zone = "UTC"
+    """Time zone in which to interpret the times in the question."""
+
+
+class Trouble(_Request):
+    """A failure to diagnose, given as a job or just as an error."""
+
+    job_id: Text = ""
+    """The failing job, by ID or as namespace/name."""
+    error_type: Text = ""
+    error_message: Text = ""
+    status_code: Annotated[int, whole_number(0, 999)] = 0
+
+
+class Problem(_Request):
+    """A failure to diagnose, described in natural language."""
+
+    REQUIRED = ("problem",)
+
+    problem: Text = ""
+    """Description of the failure, such as: orders-backup fails with 503."""
+    context: Any = None
+    """Additional details about the failure, such as log lines."""
+    namespace: Text = ""
+    """Namespace of a job that is named alone."""
 
 
 class JobFieldChange(ResponseModel):
@@ -133,27 +200,6 @@ class ParseResult(ResponseModel):
     parsed: dict[str, str]
 
 
-class Trouble(BaseModel):
-    """A failure to diagnose, given as a job or just as an error."""
-
-    job_id: str = Field("", description="The failing job, by ID or as namespace/name.")
-    error_type: str = ""
-    error_message: str = ""
-    status_code: int = 0
-
-
-class Problem(BaseModel):
-    """A failure to diagnose, described in natural language."""
-
-    problem: str = Field(
-        description="Description of the failure, such as: orders-backup fails with 503."
-    )
-    context: Any = Field(
-        None, description="Additional details about the failure, such as log lines."
-    )
-    namespace: str = Field("", description="Namespace of a job that is named alone.")
-
-
 class Repair(ResponseModel):
     """A suggested fix for a failing job, which would help in `seen` out of `of` failures."""
 
@@ -226,13 +272,6 @@ class Repairs(ResponseModel):
     """If a description identifies no job, the jobs that it may mean."""
 
 
-class Schedule(BaseModel):
-    """A schedule expression and its time zone, as written in a job."""
-
-    schedule: str
-    timezone: str = "UTC"
-
-
 class ExplainedSchedule(ResponseModel):
     """A schedule with a plain-language explanation."""
 
@@ -251,15 +290,6 @@ class CheckedSchedule(ResponseModel):
     valid: bool
     explanation: str
     preview: Preview | None
-
-
-class WorkToSchedule(BaseModel):
-    """A natural-language description of a task that needs a schedule."""
-
-    description: str = Field(
-        description="What the job does, such as: nightly backup of the orders database."
-    )
-    timezone: str = "UTC"
 
 
 class Suggestion(ResponseModel):
@@ -283,15 +313,6 @@ class Suggested(ResponseModel):
     fullest_minute: int
     """Number of run starts in the busiest minute of the day."""
     suggestions: list[Suggestion]
-
-
-class Question(BaseModel):
-    """A natural-language question about the run history."""
-
-    input: str = Field(description="The question, such as: which jobs failed last night?")
-    timezone: str = Field(
-        "UTC", description="Time zone in which to interpret the times in the question."
-    )
 
 
 class Statement(ResponseModel):

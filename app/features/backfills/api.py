@@ -17,7 +17,7 @@ from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.backfills.planning import BackfillPlan, plan_backfill
 from app.features.backfills.schemas import Backfill as BackfillShape
-from app.features.backfills.schemas import BackfillPreview, BackfillRequest, Backfills, Missed
+from app.features.backfills.schemas import BackfillPreview, Backfills, Missed
 from app.features.backfills.writes import BackfillWrites
 from app.features.executions.queries import catch_up
 from app.node.services import Services
@@ -32,7 +32,7 @@ from engine.history.queries.fire_times import was_backfilled
 from engine.history.queries.work import count_repaired, lost_runs
 from engine.model.jobs.job import Job
 from engine.model.runs.backfill import Backfill
-from engine.model.runs.backfill_document import backfill_document, parse_backfill
+from engine.model.runs.backfill_document import BackfillRequest, backfill_document, parse_backfill
 from engine.model.runs.outcome import Outcome
 
 MISSED_DAYS: Final = 7

@@ -25,7 +25,7 @@ from engine.history.readable import Readable
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.pause_document import describe_pause
 from engine.model.runs.backfill import Backfill, clip_spans
-from engine.model.runs.backfill_document import BackfillRequest, Which
+from engine.model.runs.backfill_document import BackfillOrder, Which
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import RAN_ELSEWHERE
@@ -61,7 +61,7 @@ def plan_backfill(
     history: Readable,
     view: View,
     job: Job,
-    request: BackfillRequest,
+    request: BackfillOrder,
     identity: str,
     actor: str,
 ) -> BackfillPlan:
@@ -157,7 +157,7 @@ def _parallel(job: Job, requested: int) -> int:
 
 
 def _spans(
-    history: Readable, view: View, job: Job, schedule: Schedule, request: BackfillRequest
+    history: Readable, view: View, job: Job, schedule: Schedule, request: BackfillOrder
 ) -> tuple[tuple[Span, ...], str]:
     """Return the time ranges to run, and a warning about work that the schedule no longer has."""
     period = request.since_us, request.until_us

@@ -4,23 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Literal, NotRequired, TypedDict
 
-from pydantic import Field
-
-from app.api.envelope import ApiModel, ResponseModel
-
-
-class BackfillRequest(ApiModel):
-    """A request to run a job for past fire times, computed from its current schedule."""
-
-    from_: str = Field(alias="from")
-    """Start of the period (RFC 3339)."""
-    until: str | None = None
-    """End of the period (RFC 3339, exclusive). Defaults to now."""
-    which: Literal["undone", "skipped", "failed", "all"] = "undone"
-    parallel: int = 1
-    """Number of runs at the same time. Must be 1 unless the job allows overlapping runs."""
-    note: str = ""
-
+from app.api.envelope import ResponseModel
 
 _BackfillFrom = TypedDict("_BackfillFrom", {"from": str})
 

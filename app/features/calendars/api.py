@@ -17,13 +17,7 @@ from app.api.envelope import Envelope, documents, errors, json_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.calendars.schemas import (
-    BusinessCalendar,
-    BusinessCalendars,
-    CalendarRequest,
-    Countries,
-    Country,
-)
+from app.features.calendars.schemas import BusinessCalendar, BusinessCalendars, Countries, Country
 from app.features.calendars.writes import CalendarWrites
 from app.node.services import Services
 from engine.core.clock import to_datetime
@@ -31,7 +25,7 @@ from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.calendar import YEARS_AHEAD, YEARS_BEHIND, Calendar, is_expiring, iso_date
-from engine.model.calendar_document import calendar_document, parse_calendar
+from engine.model.calendar_document import CalendarRequest, calendar_document, parse_calendar
 from engine.model.jobs.job import Document
 
 router = ApiRouter(

@@ -31,7 +31,7 @@ from engine.core import limits
 from engine.core.clock import DAY_US, from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import Calendar, ClosedDay, ClosedSpan
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 from engine.timing.zones import find_zone
 
 STEPS_MAX: Final = 2_000_000

@@ -6,31 +6,8 @@ from typing import Annotated, NotRequired, TypedDict
 
 from pydantic import Field
 
-from app.api.envelope import ResponseModel
-
-
-class CalendarRequest(ResponseModel):
-    """The user-editable fields of a business calendar."""
-
-    name: str
-    namespace: NotRequired[str]
-    """The namespace that manages and uses the calendar, or "" for all. If omitted, it is kept."""
-    description: NotRequired[Annotated[str, Field(default="")]]
-    weekend: NotRequired[Annotated[list[str], Field(default=[])]]
-    """Days of the week that are always closed, such as SAT."""
-    country: NotRequired[Annotated[str, Field(default="")]]
-    """Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."""
-    subdivision: NotRequired[Annotated[str, Field(default="")]]
-    """State or province of the country whose public holidays are also closed days."""
-    dates: NotRequired[Annotated[list[str], Field(default=[])]]
-    """Additional closed days, as ISO dates."""
-    open_dates: NotRequired[Annotated[list[str], Field(default=[])]]
-    """Days that are open even if a weekend or holiday would close them."""
-    ics: NotRequired[Annotated[str, Field(default="")]]
-    """Closures in iCalendar format. All-day events close whole days, and timed events close time
-    ranges.
-    """
-
+from app.api.envelope import ResponseModel, with_fields_of
+from engine.model.calendar_document import CalendarRequest
 
 _ClosedFrom = TypedDict("_ClosedFrom", {"from": str})
 
@@ -59,7 +36,8 @@ class CalendarEvents(ResponseModel):
     """The last day that an event closes."""
 
 
-class BusinessCalendar(CalendarRequest):
+@with_fields_of(CalendarRequest)
+class BusinessCalendar(ResponseModel):
     """A business calendar, with its closures for a year and the jobs that use it."""
 
     closed: NotRequired[Annotated[list[ClosedDay], Field(default=[])]]

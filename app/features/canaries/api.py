@@ -7,7 +7,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.stats.canary import Interval, VersionStatistics, compare, trial_progress
-from app.api.body import accepts, body_of, read_object
+from app.api.body import accepts, read_model, read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body, optional_body
 from app.api.job_lookup import find_job
@@ -15,7 +15,7 @@ from app.api.merge import merged
 from app.api.problems import Refusal, Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.canaries.queries import canary_version_runs
-from app.features.canaries.schemas import Canary, CanaryMove, CanaryRequest, CanarySide
+from app.features.canaries.schemas import Canary, CanaryMove, CanarySide
 from app.features.canaries.schemas import Interval as IntervalShape
 from app.features.canaries.writes import CanaryWrites
 from app.features.jobs.documents import job_model
@@ -24,11 +24,10 @@ from app.features.jobs.versions_api import catch_up
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
-from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.canary_document import parse_canary
-from engine.model.jobs.document import job_document
+from engine.core.errors import Problem
+from engine.model.jobs.canary_document import CanaryRequest, parse_canary
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.short_form import expanded_patch
-from engine.model.validation.reader import Reader
 
 router = ApiRouter(
     prefix="/api/v1/jobs/{ref:jobref}/canary",
@@ -120,7 +119,7 @@ async def read_canary(request: Request, ref: str) -> Reply[Canary]:
 async def raise_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Advance a canary to its next percentage of runs, without waiting for its conditions."""
     services = services_of(request)
-    reason, job = await _read_reason(request), find_job(services, ref)
+    reason, job = (await read_model(request, CanaryMove)).reason, find_job(services, ref)
     raised = await services.gate.writer(CanaryWrites).go_on(
         job.id, reason=reason, actor=actor_of(request), request_id=key
     )
@@ -151,22 +150,11 @@ async def roll_back_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
 
 async def _end_canary(request: Request, ref: str, key: str, *, is_promoted: bool) -> Reply[Job]:
     services = services_of(request)
-    reason, job = await _read_reason(request), find_job(services, ref)
+    reason, job = (await read_model(request, CanaryMove)).reason, find_job(services, ref)
     ended = await services.gate.writer(CanaryWrites).end(
         job.id, is_promoted=is_promoted, reason=reason, actor=actor_of(request), request_id=key
     )
     return answer(job_model(services, ended))
-
-
-async def _read_reason(request: Request) -> str:
-    """Read the optional `reason` from a request body."""
-    problems: list[Problem] = []
-    body = await read_object(request) if await body_of(request) else {}
-    reader = Reader(body, "", problems)
-    reason = reader.text("reason", most=limits.NOTE.maximum)
-    reader.close()
-    InvalidDocument.raise_if_any(problems)
-    return reason
 
 
 def _version_document(version: int, side: VersionStatistics) -> CanarySide:

@@ -2,40 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 from engine.core import limits
 
 
-class CanaryRequest(ApiModel):
-    """A request to start a canary: the changes to a job and how to roll them out."""
-
-    changes: dict[str, Any]
-    """A JSON merge patch (RFC 7396) that turns the job into the new version."""
-    steps: list[int] = Field([10])
-    """Percentage of runs that use the new version at each step. After the last step, all runs use
-    it."""
-    after_runs: int = Field(0, ge=0, le=limits.CANARY_RUNS.maximum)
-    """Number of successful runs after which the canary advances a step. 0 disables this
-    condition."""
-    after: str = ""
-    """Time after which the canary advances a step, such as "24h". Empty disables this condition."""
-    roll_back: bool = True
-    """Roll back automatically once the new version is clearly worse than the old one."""
-    may_take: float = Field(1.2, ge=0)
-    """The new version counts as worse if it takes more than this multiple of the old version's
-    duration. 0 disables this check."""
-    comment: str = ""
-    """Comment stored with the new job version."""
-
-
 class CanaryMove(ApiModel):
     """The user's reason for advancing or ending a canary."""
 
-    reason: str = Field("", max_length=500)
+    reason: str = Field("", max_length=limits.NOTE.maximum)
 
 
 class Interval(ResponseModel):

@@ -24,8 +24,8 @@ from engine.history.queries.costs import (
     versions_run_in,
 )
 from engine.model.calendar import iso_date
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 
 FORECAST_US: Final = 30 * DAY_US
 

@@ -15,13 +15,7 @@ from app.api.envelope import Envelope, documents, errors, json_body
 from app.api.job_lookup import find_job_id
 from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.dead_letters.schemas import (
-    DeadLetter,
-    DeadLetters,
-    DeadTarget,
-    RedriveRequest,
-    Redrives,
-)
+from app.features.dead_letters.schemas import DeadLetter, DeadLetters, DeadTarget, Redrives
 from app.features.dead_letters.schemas import Redrive as RedriveShape
 from app.features.dead_letters.selection import (
     DeadLetterEntry,
@@ -35,7 +29,12 @@ from engine.core.clock import MINUTE_US, rfc3339
 from engine.core.errors import Problem
 from engine.core.ids import redrive_id
 from engine.model.runs.redrive import Redrive
-from engine.model.runs.redrive_document import DeadLetterSelection, parse_redrive, redrive_document
+from engine.model.runs.redrive_document import (
+    DeadLetterSelection,
+    RedriveRequest,
+    parse_redrive,
+    redrive_document,
+)
 from engine.state.messages.redrives import CancelRedrive, StartRedrive
 
 router = ApiRouter(

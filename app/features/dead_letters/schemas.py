@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal, NotRequired
 
-from app.api.envelope import ApiModel, ResponseModel
+from app.api.envelope import ResponseModel
 
 
 class DeadLetter(ResponseModel):
@@ -55,24 +55,6 @@ class DeadLetters(ResponseModel):
     total: int
     more: bool
     since: str | None
-
-
-class RedriveRequest(ApiModel):
-    """The dead letters to run again: those in `executions`, or all that match the filters."""
-
-    executions: list[str] | None = None
-    target: str = ""
-    namespace: str = ""
-    job: str = ""
-    """Only dead letters of this job, given by ID or as namespace/name."""
-    since: str | None = None
-    """Start of the period (RFC 3339). Defaults to one week ago."""
-    until: str | None = None
-    recovered: bool | None = None
-    """Filter by whether the dead letter's job has been succeeding since it failed."""
-    per_minute: int = 60
-    """Maximum number of dead letters to run again per minute."""
-    note: str = ""
 
 
 class Redrive(ResponseModel):

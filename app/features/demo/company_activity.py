@@ -26,10 +26,10 @@ from engine.core.errors import NotReady
 from engine.core.ids import backfill_execution_id, backfill_id, sub_request_id
 from engine.history.queries.fire_times import was_backfilled
 from engine.model.events.event import event_of
-from engine.model.jobs.document import job_document
+from engine.model.jobs.job_document import job_document
 from engine.model.kinds import KINDS
 from engine.model.runs.backfill import Backfill, BackfillState
-from engine.model.runs.backfill_document import BackfillRequest, Which
+from engine.model.runs.backfill_document import BackfillOrder, Which
 from engine.state.messages.pings import Signal
 
 if TYPE_CHECKING:
@@ -139,7 +139,7 @@ class CompanyActivity:
         if is_listed or await run_in_threadpool(was_backfilled, history, identity):
             return
         last_us = last_workflow_time(job.created_at)
-        request = BackfillRequest(
+        request = BackfillOrder(
             since_us=last_us - (NIGHTS - 1) * DAY_US,
             until_us=last_us + 1,
             which=Which.ALL,

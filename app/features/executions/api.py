@@ -43,7 +43,6 @@ from app.features.executions.queries import (
 from app.features.executions.rerun_schemas import FieldChanged, ReplayLink
 from app.features.executions.schemas import (
     CancelledExecution,
-    CodeReference,
     ExecutionDetail,
     Executions,
     Progress,
@@ -62,6 +61,7 @@ from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import run_of
 from engine.model.jobs.code import code_document
 from engine.model.jobs.job import Document
+from engine.model.jobs.part_fields import CodeReference
 from engine.model.runs.change import differences
 from engine.model.runs.execution import Status
 from engine.model.runs.execution_document import execution_document

@@ -8,6 +8,7 @@ from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.rerun_schemas import ChangeDocument, FieldChanged, ReplayLink
+from engine.model.jobs.part_fields import CodeReference
 
 Status = Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
 
@@ -176,17 +177,6 @@ class MarkDoneRequest(ApiModel):
 
     note: str = Field(max_length=500, pattern=r"\S")
     """Why the run is done. The audit log records it."""
-
-
-class CodeReference(ResponseModel):
-    """Identifies packed code."""
-
-    digest: str
-    """The SHA-256 hash of the archive."""
-    commit: NotRequired[str]
-    """The Git commit at which this code was first applied."""
-    dirty: NotRequired[Annotated[bool, Field(default=False)]]
-    """Whether the folder had changes that were not in that commit."""
 
 
 class ExecutionDetail(Execution):

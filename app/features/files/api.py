@@ -24,7 +24,7 @@ from app.node.services import Services
 from engine.history.queries.run_files import RunFile, files_of, step_runs
 from engine.model.runs.stack import is_hidden
 from engine.model.runs.tables import TableProfile
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 router = ApiRouter(
     prefix="/api/v1/executions",

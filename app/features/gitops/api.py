@@ -9,7 +9,7 @@ from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import accepts, body_of, read_object
+from app.api.body import accepts, body_of, read_model, read_object
 from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import documents, errors, json_body
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
@@ -36,14 +36,12 @@ from app.features.gitops.writes import RepositoryWrites
 from app.node.services import Services
 from engine.core import limits
 from engine.core.clock import rfc3339
-from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
 from engine.model.events.hooks import SENDERS
 from engine.model.events.signatures import Hook
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import REPOSITORY, Resource, key_of
-from engine.model.validation.reader import Reader
 
 router = StatusRouter(REPOSITORY, needs="admin:cluster")
 hooks = ApiRouter(prefix="/hooks/-/repositories", needs="", tags=["repositories"])
@@ -180,27 +178,20 @@ async def promote_branch(request: Request, ref: str, key: Key) -> Reply[Promotio
     """Promote another branch into the repository's branch, by pull request or direct merge."""
     services, actor = node_services(request), actor_of(request)
     repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
-    branch, merge = _promotion(await read_object(request))
-    done = await node_of(request).get(promoter).promote(repository, branch, actor, merge=merge)
+    wanted = await read_model(request, Promote)
+    if not re.fullmatch(BRANCH, wanted.branch):
+        raise invalid("branch", "is not a valid branch name", "use a name such as staging")
+    done = (
+        await node_of(request)
+        .get(promoter)
+        .promote(repository, wanted.branch, actor, merge=wanted.merge)
+    )
     await services.gate.writer(RepositoryWrites).request_sync(
         repository.name, "", actor=actor, request_id=key
     )
     return answer(
         {"plan": _plan_document(repository, done.plan), "url": done.url, "commit": done.commit}
     )
-
-
-def _promotion(body: Document) -> tuple[str, bool]:
-    problems: list[Problem] = []
-    reader = Reader(body, "", problems)
-    branch, merge = reader.text("branch"), reader.flag("merge", default=False)
-    reader.close()
-    if not problems and not re.fullmatch(BRANCH, branch):
-        problems.append(
-            Problem("branch", "is not a valid branch name", "use a name such as staging")
-        )
-    InvalidDocument.raise_if_any(problems)
-    return branch, merge
 
 
 @router.post(

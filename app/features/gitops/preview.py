@@ -29,8 +29,8 @@ from engine.guard.policy.rules import Violation
 from engine.guard.repository import repository_caller
 from engine.history.readable import Readable
 from engine.model.document_keys import JOB
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import VALUES_TAG, VERSION_TAG, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.kinds import KINDS
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.resource import Resource

@@ -18,10 +18,10 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.code import code_document
 from engine.model.jobs.defaults import Defaults
 from engine.model.jobs.document import parse_job
-from engine.model.jobs.explicit_fields import as_written, explicit_field_markers
 from engine.model.jobs.following import with_timing_of
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.jobs.short_form import refers_to_template
+from engine.model.jobs.written_fields import as_written, explicit_field_markers
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 from engine.model.workflows import workflow_document

@@ -22,8 +22,8 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.guard.access import Access
 from engine.history.queries.heartbeat_pings import PingedRun, PingSummary
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.resource import Resource
 from engine.model.runs.execution import Execution
 from engine.model.targets.heartbeat import heartbeat_of, key_of

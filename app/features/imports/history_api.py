@@ -20,7 +20,7 @@ from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.jobs.job import Document, Job
-from engine.model.validation.reader import NAME
+from engine.model.validation.names import NAME
 
 router = ApiRouter(prefix="/api/v1/history", needs="execution:create", tags=["history"])
 

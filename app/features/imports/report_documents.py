@@ -11,7 +11,7 @@ from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import ImportItem
 from app.features.imports.importers.secrets import secret_names_in
 from engine.core.clock import rfc3339
-from engine.model.jobs.document import job_document
+from engine.model.jobs.job_document import job_document
 
 if TYPE_CHECKING:
     from app.features.imports.schemas import FieldChange, ImportedThing, ImportNote

@@ -42,7 +42,6 @@ from app.features.jobs.schemas import (
     Created,
     EditedJob,
     Job,
-    JobDocument,
     Jobs,
     JobStats,
     ListedJob,
@@ -52,6 +51,7 @@ from app.features.jobs.schemas import Why as WhyShape
 from engine.core import limits
 from engine.core.errors import ChronosError, InvalidDocument, Problem
 from engine.model.credentials.redaction import redacted_url
+from engine.model.jobs.fields import JobDocument
 from engine.model.jobs.health import Health, HealthName
 from engine.model.jobs.job import Job as StoredJob
 from engine.state.view import View

@@ -7,8 +7,9 @@ from typing import NotRequired
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
-from app.features.jobs.schemas import EditEffect, Job, JobDocument
+from app.features.jobs.schemas import EditEffect, Job
 from app.writes.job_plan import ApplyResult
+from engine.model.jobs.fields import JobDocument
 
 
 class ApplyRequest(ApiModel):

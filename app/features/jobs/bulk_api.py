@@ -39,8 +39,8 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.core.ids import JobId, sub_request_id
 from engine.history.queries.version_origins import versions_by_origin
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.job_references import deletion_order
 from engine.model.jobs.origin import COMMENT_MAX, OriginKind, VersionOrigin
 from engine.model.pause import Pause, ScopeKind

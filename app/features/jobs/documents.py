@@ -16,9 +16,9 @@ from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant
 from engine.history.readable import fetch_all
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.explicit_fields import has_cronjob_timeout
 from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
+from engine.model.jobs.written_fields import has_cronjob_timeout
 from engine.state.view import View
 from engine.timing.effect import effect_of
 from engine.timing.explain import explain

@@ -15,11 +15,12 @@ from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.jobs.documents import dry_run_job, edit_effect, job_model
-from app.features.jobs.schemas import EditedJob, JobDocument
+from app.features.jobs.schemas import EditedJob
 from engine.core import limits
-from engine.model.jobs.document import job_document
+from engine.model.jobs.fields import JobDocument
 from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.short_form import expanded_patch
 
 router = ApiRouter(

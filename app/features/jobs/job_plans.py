@@ -22,8 +22,8 @@ from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
 from engine.guard.policy.rules import Violation
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.short_form import expanded_patch
 from engine.timing.effect import effect_of
 

@@ -17,8 +17,8 @@ from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId, sub_request_id
 from engine.history.queries.version_origins import RecordedVersion
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.state.view import View
 from engine.timing.periods import Covers

@@ -18,7 +18,7 @@ from app.features.jobs.documents import edit_effect
 from app.features.jobs.schemas import Preview
 from engine.model.jobs.document import parse_timing
 from engine.model.jobs.job import unsaved_job
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 router = ApiRouter(prefix="/api/v1/schedules", needs="", tags=["schedules"])
 

@@ -13,11 +13,12 @@ from app.api.envelope import errors, json_body
 from app.api.job_lookup import unknown_job
 from app.api.problems import Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
-from app.features.pauses.schemas import Pause, PauseRequest, Pauses
+from app.features.pauses.schemas import Pause, Pauses
 from app.features.pauses.writes import PauseWrites
 from app.node.services import Services
 from app.writes.refused import Refused
 from engine.model.pause import Pause as StoredPause
+from engine.model.pause_document import PauseRequest
 
 router = ApiRouter(
     prefix="/api/v1/pauses",

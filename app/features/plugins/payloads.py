@@ -15,8 +15,9 @@ from engine.dispatch.http.cloudevents import sent_body
 from engine.dispatch.http.recording import succeeded
 from engine.dispatch.response_capture import LOG_PROTOCOLS, OVER_LIMIT, step_output, text_response
 from engine.model.credentials.redaction import redacted_headers
-from engine.model.jobs.document import READ_ONLY, job_document
+from engine.model.jobs.fields import READ_ONLY
 from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.model.runs.change import job_with_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, WholeResponse

@@ -14,9 +14,10 @@ from engine.core.errors import ChronosError, InvalidDocument
 from engine.federation.region_choice import EffectivePlacement, Placements, choose_regions
 from engine.model.calendar import Calendar
 from engine.model.credentials.literal_secrets import redacted_part
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.target_document import recorded_document
 from engine.model.jobs.upgrade_fields import spec_without_upgrade_values, without_upgrade_values
 from engine.model.kinds import KINDS

@@ -57,7 +57,7 @@ from engine.model.kinds.report import PinnedFile, ReportPart
 from engine.model.parameter import names_in
 from engine.model.run_view import RunView
 from engine.model.saved_query import distinct_columns, distinct_names
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 from engine.model.workflows.workflow import is_step
 
 CATCH_UP_TIMEOUT_S: Final = 30.0

@@ -19,7 +19,7 @@ from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
-from engine.model.validation.reader import one_of, shown
+from engine.model.validation.hints import one_of, shown
 
 router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Depends(confirm_read)])
 

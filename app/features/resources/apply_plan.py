@@ -31,8 +31,8 @@ from engine.core.ids import sub_request_id
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.document_keys import job_fields
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, WORKFLOW, Document, JobSpec
+from engine.model.jobs.job_document import job_document
 from engine.model.kinds import KINDS
 from engine.model.references import JOB_REFERENCES
 from engine.model.templates.template import Template

@@ -39,8 +39,6 @@ from app.client.api import ApiClient
 from app.client.documents import name_of
 from app.client.errors import ApiError, Unreachable
 from app.client.job_targets import action_summary
-from app.features.calendars.schemas import CalendarRequest
-from app.features.jobs.schemas import JobDocument
 from app.features.resources.export_cli import export
 from app.features.resources.redacted import fill_secrets
 from app.features.resources.stored import (
@@ -53,13 +51,15 @@ from app.features.resources.stored import (
     template_ref,
 )
 from app.features.sql.schemas import QueryRequest
-from app.features.templates.schemas import TemplateDocument
 from app.features.workflows.schemas import WorkflowDocument
 from app.formats.workflow_text import workflow_source_text
 from engine.core.english import counted
+from engine.model.calendar_document import CalendarRequest
+from engine.model.jobs.fields import JobDocument
 from engine.model.jobs.job_references import creation_order
 from engine.model.kinds import KINDS
-from engine.model.validation.reader import one_of
+from engine.model.templates.template_fields import TemplateDocument
+from engine.model.validation.hints import one_of
 
 DOCUMENT_MODELS: Final[dict[str, type]] = {
     "job": JobDocument,

@@ -14,7 +14,7 @@ from app.features.templates.calls import export_yaml
 from app.formats.definitions import read_yaml
 from app.sdk.chronos_client.values import job_ref
 from engine.model.kinds import KINDS
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 Document = dict[str, Any]
 JOB: Final = ("job", "jobs")

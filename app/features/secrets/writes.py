@@ -13,8 +13,8 @@ from app.features.secrets.schemas import MovedSecret
 from app.writes.gate import Gate
 from engine.core.ids import sub_request_id
 from engine.model.credentials.references import replace_spec_secrets
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from engine.model.kinds import KINDS
 from engine.model.resource import SECRET, key_of
 from engine.state.view import View

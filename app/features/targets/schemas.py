@@ -2,23 +2,38 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel
+from app.api.envelope import ResponseModel
+from engine.core import limits
+from engine.core.clock import SECOND_US
+from engine.model.validation.document_model import (
+    DocumentModel,
+)
+from engine.model.validation.field_types import (
+    Moment,
+    Note,
+    Text,
+    duration,
+)
 
 
-class SwitchRequest(ApiModel):
+class SwitchRequest(DocumentModel):
     """A request to open or close a target's circuit breaker, by default for one hour."""
 
-    target: str
+    REQUIRED = ("target",)
+
+    target: Text = ""
     """Name of the target, as listed by GET /api/v1/targets/-/usage."""
-    reason: str = ""
+    reason: Note = ""
     """Reason for the change, shown to everyone whose runs are waiting for the target."""
-    for_: str | None = Field(None, alias="for")
+    for_us: Annotated[int, duration(SECOND_US, limits.TARGET_OVERRIDE.maximum)] | None = Field(
+        None, alias="for"
+    )
     """How long the change lasts, such as "2h"."""
-    until: str | None = None
+    until_us: Moment = Field(None, alias="until")
     """When the change ends (RFC 3339)."""
 
 

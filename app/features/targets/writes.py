@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from app.features.targets.schemas import SwitchRequest
 from app.writes.gate import Gate
 from engine.core import limits
 from engine.core.clock import HOUR_US, SECOND_US
-from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.target_names import normalize_target_name
 from engine.model.circuit import Circuit
-from engine.model.validation.reader import Reader
+from engine.model.validation.document_model import (
+    Problems,
+)
 from engine.state.messages.targets import SwitchTarget
 
 
@@ -56,22 +58,16 @@ def read_switch(document: Mapping[str, Any], *, is_open: bool, now_us: int) -> S
     Raises:
         InvalidDocument: has one problem per error.
     """
-    problems: list[Problem] = []
-    reader = Reader(document, "", problems)
-    target = normalize_target_name(reader.text("target"))
+    problems = Problems()
+    request = problems.read(SwitchRequest, document)
+    target, until_us = normalize_target_name(request.target), request.until_us
     if not target:
-        reader.add_problem("target", "is missing", "use a name from the Endpoints page")
-    reason = reader.text("reason", most=limits.NOTE.maximum)
-    until = reader.moment("until")
-    length_us = reader.duration("for", 0, low=SECOND_US, high=limits.TARGET_OVERRIDE.maximum)
-    if length_us and until is not None:
-        reader.add_problem("for", "cannot be combined with until", "specify only one of them")
-    if until is None:
-        until = -(-(now_us + (length_us or HOUR_US)) // SECOND_US) * SECOND_US
-    elif not now_us < until <= now_us + limits.TARGET_OVERRIDE.maximum:
-        reader.add_problem(
-            "until", "is not within the next 30 days", "specify a time in the future"
-        )
-    reader.close()
-    InvalidDocument.raise_if_any(problems)
-    return SwitchTarget(target=target, is_open=is_open, reason=reason, until_us=until)
+        problems.add("target", "is missing", "use a name from the Endpoints page")
+    if request.for_us and until_us is not None:
+        problems.add("for", "cannot be combined with until", "specify only one of them")
+    if until_us is None:
+        until_us = -(-(now_us + (request.for_us or HOUR_US)) // SECOND_US) * SECOND_US
+    elif not now_us < until_us <= now_us + limits.TARGET_OVERRIDE.maximum:
+        problems.add("until", "is not within the next 30 days", "specify a time in the future")
+    problems.raise_if_any()
+    return SwitchTarget(target=target, is_open=is_open, reason=request.reason, until_us=until_us)

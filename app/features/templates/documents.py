@@ -47,12 +47,12 @@ def template_detail(shelf: CatalogEntry, template: Template) -> schemas.Template
         }
         for revision in shelf.versions
     ]
-    return {
-        **cast(schemas.TemplateDocument, template_document(template)),
+    detail: schemas.TemplateDetail = {
         "namespace": shelf.namespace or None,
         "built_in": shelf.namespace == BUILT_IN,
         "versions": versions,
     }
+    return cast(schemas.TemplateDetail, template_document(template) | detail)
 
 
 def instance_document(instance: TemplateInstance) -> schemas.TemplateInstance:

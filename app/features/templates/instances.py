@@ -19,7 +19,6 @@ from app.writes.secret_holders import credentials_with, hidden_credentials, writ
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.hosts import host_port_of
 from engine.model.credentials.redaction import is_secret_reference, redacted_url
-from engine.model.jobs.document import job_document
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import (
     TEMPLATE_TAG,
@@ -31,6 +30,7 @@ from engine.model.jobs.job import (
     Webhook,
     unsaved_job,
 )
+from engine.model.jobs.job_document import job_document
 from engine.model.templates.template import Template, Variable, VariableType, version_order
 from engine.model.templates.template_rendering import as_text, render_template
 from engine.model.validation.texts import texts_in

@@ -22,7 +22,7 @@ from engine.model.templates.template import (
     version_order,
 )
 from engine.model.templates.template_document import parse_template
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 from engine.model.validation.texts import convert_texts, texts_in
 
 FOLDER: Final = Path(__file__).parents[3] / "data" / "templates"

@@ -35,17 +35,14 @@ from app.features.templates.marketplace import (
     by_name,
     read_template,
 )
-from app.features.templates.schemas import (
-    TemplateDetail,
-    TemplateDocument,
-    TemplateWithdrawn,
-)
+from app.features.templates.schemas import TemplateDetail, TemplateWithdrawn
 from app.features.templates.writes import TemplateWrites
 from app.formats.definitions import read_yaml
 from app.formats.document import with_quoted_text, write_yaml
 from app.writes.command_passwords import check_template_passwords
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.templates.template_fields import TemplateDocument
 
 router = ApiRouter(
     prefix="/api/v1/templates",

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, Literal, NotRequired
+from typing import Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel
-from app.features.executions.schemas import CodeReference
+from app.api.envelope import ApiModel, ResponseModel, with_fields_of
 from app.features.jobs.schemas import Fire, Job
-from engine.model.templates.template import CATEGORIES
+from engine.model.jobs.part_fields import CodeReference
+from engine.model.templates.template_fields import TemplateDocument
 
 
 class TemplateCard(ResponseModel):
@@ -34,72 +34,6 @@ class Templates(ResponseModel):
     categories: dict[str, int]
 
 
-_Type = Literal["string", "integer", "boolean", "enum", "url", "path", "cron", "duration", "secret"]
-_BOUND: Final = "Limit on the value of an integer or duration, or on the length of other text."
-
-
-class TemplateVariable(ResponseModel):
-    """A variable in a job template, and the values that it accepts."""
-
-    type: NotRequired[Annotated[_Type, Field(default="string")]]
-    """Type of the variable. A string has at most 4,096 characters. A url has its trailing slash
-    removed. A path is absolute, or relative to the job's code. A secret is a single line and is
-    never displayed.
-    """
-    title: NotRequired[Annotated[str, Field(default="")]]
-    description: NotRequired[Annotated[str, Field(default="")]]
-    required: NotRequired[Annotated[bool, Field(default=False)]]
-    default: NotRequired[Any]
-    """Default value. Without one, an optional variable is empty, 0 or false."""
-    example: NotRequired[Any]
-    """A valid value. The form shows it, and the template's job is validated with it."""
-    pattern: NotRequired[Annotated[str, Field(default="")]]
-    """A regular expression that the whole value must match."""
-    min: NotRequired[Annotated[int | str | None, Field(description=_BOUND)]]
-    max: NotRequired[Annotated[int | str | None, Field(description=_BOUND)]]
-    choices: NotRequired[Annotated[list[str | int], Field(default=[])]]
-    """The allowed values. Required for an enum."""
-
-
-class TemplateDocument(ResponseModel):
-    """The user-editable fields of a job template.
-
-    `job` is a job document that contains `{{variable}}` placeholders.
-    """
-
-    category: Annotated[str, Field(description=f"One of {', '.join(CATEGORIES)}.")]
-    name: str
-    """Name of the template, in lowercase letters, digits and hyphens. Also the default name of its
-    jobs.
-    """
-    version: str
-    """Version with three numbers, such as "1.0.0", in quotes. A published version cannot be
-    changed.
-    """
-    title: str
-    description: NotRequired[Annotated[str, Field(default="")]]
-    icon: NotRequired[Annotated[str, Field(default="extension")]]
-    """Name of the template's icon in Material Symbols."""
-    tags: NotRequired[Annotated[list[str], Field(default=[])]]
-    """Search terms. The marketplace lists templates with the tag `featured` first."""
-    requirements: NotRequired[Annotated[list[str], Field(default=[])]]
-    """The prerequisites of a job from this template, such as programs and permissions."""
-    check: NotRequired[Annotated[str, Field(default="")]]
-    """A script that tests the requirements without changing anything. It runs in place of the
-    script of the job's first command, with the same environment, and passes with exit status 0.
-    """
-    changes: NotRequired[Annotated[str, Field(default="")]]
-    """Release notes for this version of the template."""
-    documentation: NotRequired[Annotated[str, Field(default="")]]
-    """An https:// URL of the template's documentation."""
-    variables: NotRequired[Annotated[dict[str, TemplateVariable], Field(default={})]]
-    """The template's variables by name, at most 40."""
-    code: NotRequired[CodeReference]
-    """The folder in which the commands of its jobs run. In a file, a path relative to that file."""
-    job: dict[str, Any]
-    """A job or workflow document whose strings can contain {{variable}} placeholders."""
-
-
 class TemplateVersion(ResponseModel):
     """One version of a template, with its release notes."""
 
@@ -109,7 +43,8 @@ class TemplateVersion(ResponseModel):
     published_by: str
 
 
-class TemplateDetail(TemplateDocument):
+@with_fields_of(TemplateDocument)
+class TemplateDetail(ResponseModel):
     """A job template with all of its versions, newest first."""
 
     namespace: str | None

@@ -27,7 +27,8 @@ from app.writes.jobs import TemplateSecrets
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN, is_secret_reference
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.document import READ_ONLY, job_document, parse_job
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.fields import READ_ONLY
 from engine.model.jobs.following import inherited_fields, lacks_own_schedule
 from engine.model.jobs.image_form import IMAGE_FIELDS, target_in_image
 from engine.model.jobs.job import (
@@ -39,11 +40,12 @@ from engine.model.jobs.job import (
     JobSpec,
     unsaved_job,
 )
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.short_form import expanded_patch
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import check_paths, validate_template_values
 from engine.model.templates.template_rendering import placeholders
-from engine.model.validation.reader import one_of, shown
+from engine.model.validation.hints import one_of, shown
 
 TEMPLATE_FIELDS: Final = ("template", "version", "values")
 

@@ -44,9 +44,9 @@ from engine.model.credentials.redaction import (
 )
 from engine.model.jobs.code import code_document
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.document import job_document
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import TEMPLATE_TAGS, Document, Job, WebhookAuth
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.target_document import auth_document
 from engine.model.jobs.upgrade_fields import without_upgrade_values
 from engine.model.templates.template import Template, Variable

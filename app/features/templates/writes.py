@@ -24,7 +24,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import TEMPLATE_TAG, VERSION_TAG, Document, Job
 from engine.model.templates.template import SHARED, Template, template_id
 from engine.model.templates.template_document import template_document
-from engine.model.validation.reader import NAME
+from engine.model.validation.names import NAME
 from engine.state.messages.templates import PublishTemplate, WithdrawTemplate
 from engine.state.rules.templates import VERSIONS_MAX
 

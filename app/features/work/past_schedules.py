@@ -14,7 +14,7 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.document import document_timing
+from engine.model.jobs.document import parse_timing
 from engine.model.jobs.job import Job, JobSpec
 
 
@@ -46,6 +46,6 @@ class PastSchedules:
         changes = self.changes[job.id] if at_us <= job.updated_at else []
         index = bisect_left(changes, at_us, key=lambda change: change.at_us)
         try:
-            return document_timing(orjson.loads(changes[index - 1].document)) if index else job.spec
+            return parse_timing(orjson.loads(changes[index - 1].document)) if index else job.spec
         except InvalidDocument:  # this release no longer supports that syntax
             return job.spec

@@ -43,8 +43,8 @@ from app.features.workflows.schemas import (
 from app.features.workflows.step_runs import read_step_runs
 from app.node.services import Services
 from engine.core import limits
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from engine.model.runs.trace_context import TRACEPARENT
 from engine.model.workflows.workflow_document import (
     as_job,

@@ -34,7 +34,7 @@ from engine.core import limits
 from engine.core.errors import Problem
 from engine.core.ids import requested_execution_id
 from engine.model.jobs.job import Job
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.step_output import TOO_LARGE, value_output
 from engine.model.workflows.workflow import graph_of

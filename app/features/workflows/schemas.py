@@ -6,9 +6,11 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel
+from app.api.envelope import ApiModel, ResponseModel, with_fields_of
 from app.features.executions.schemas import Status
-from app.features.jobs.schemas import DeclaredInput, Job, JobDocument
+from app.features.jobs.schemas import Job
+from engine.model.jobs.fields import JobDocument
+from engine.model.jobs.part_fields import DeclaredInput
 from engine.model.targets.workflow import CLEANUP_TIMEOUT, OUTPUTS, Edge, Node
 
 NodeStatus = Literal[
@@ -25,7 +27,8 @@ NodeStatus = Literal[
 ]
 
 
-class WorkflowDocument(JobDocument):
+@with_fields_of(JobDocument)
+class WorkflowDocument(ResponseModel):
     """The user-editable fields of a workflow: its steps, their order, and job settings."""
 
     kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
@@ -60,7 +63,7 @@ class Workflow(Job):
     """A workflow stored in the cluster."""
 
     kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
-    inputs: dict[str, Any]  # type: ignore[misc]  # unlike a job's, always a map
+    inputs: dict[str, Any]
     """The inputs that were written as a map of default values."""
     declared_inputs: NotRequired[list[DeclaredInput]]
     """The inputs that were written as a list of declarations."""

@@ -594,7 +594,7 @@ BackfillRequest = TypedDict(
     {
         "from": "str",
         "until": "NotRequired[str | None]",
-        "which": "NotRequired[Literal['undone', 'skipped', 'failed', 'all']]",
+        "which": "NotRequired[Literal['all', 'skipped', 'failed', 'undone']]",
         "parallel": "NotRequired[int]",
         "note": "NotRequired[str]",
     },
@@ -1472,9 +1472,7 @@ class CanaryRequest(TypedDict):
     condition.
     """
     after: NotRequired[str]
-    """Time after which the canary advances a step, such as "24h". Empty disables this
-    condition.
-    """
+    """Time after which the canary advances a step, such as "24h". 0s disables this condition."""
     roll_back: NotRequired[bool]
     """Roll back automatically once the new version is clearly worse than the old one."""
     may_take: NotRequired[float]
@@ -3220,9 +3218,7 @@ Dispatch = TypedDict(
         "workflow": "NotRequired[WorkflowSteps | None]",
     },
 )
-"""How a job reaches its target. `type` selects a protocol, and the field with that name holds
-its options.
-"""
+"""How a job reaches its target. `type` names a protocol, and the field with its options."""
 
 
 DispatchPatch = TypedDict(
@@ -3377,18 +3373,6 @@ class EditedJob(TypedDict):
     """A free-text description."""
     schedule: str
     """The job's schedule, or that of its upstream."""
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    """The period that a run works on, in the job's time zone. Each period gets one scheduled
-    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
-    """
-    follows_upstream: NotRequired[bool]
-    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
-    inherits_covers: NotRequired[bool]
-    """Set on a job without a schedule if `covers` only shows that of its upstream."""
-    latest_only: NotRequired[bool]
-    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
     cluster's, and a stored one keeps its own.
@@ -3407,8 +3391,26 @@ class EditedJob(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
-    schedule_seed: NotRequired[str]
-    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
@@ -3425,10 +3427,13 @@ class EditedJob(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
-    """The inputs that a run accepts: a list of declarations, or a map of default values."""
-    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
-    """Input values for each of the job's schedules, by its expression."""
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -3456,6 +3461,14 @@ class EditedJob(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
+    """How readily unusual durations and failures are reported as anomalies."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
     metrics: NotRequired[dict[str, str | MetricEntry]]
@@ -3470,31 +3483,14 @@ class EditedJob(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    schedule_seed: NotRequired[str]
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
-    template: NotRequired[str]
-    """A template, as category/name, that defines the job. The document must also have the
-    template's `version`, and its other fields override the template's. Responses have tags
-    instead.
-    """
-    values: NotRequired[dict[str, Any]]
-    """The values of the template's variables. `***` keeps a stored secret."""
-    code: NotRequired[CodeReference]
-    """The files and packages with which the job's commands run. In a file, write the path of
-    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
-    """
-    fresh: NotRequired[bool]
-    """Whether each attempt starts with nothing but the code. By default, what a successful run
-    leaves in its working folder is there for the next step and the next run.
-    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    pause_after_failures: NotRequired[int]
-    """Pause the job after this many consecutive failed runs. 0 means never."""
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
-    """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
     """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
     is also accepted.
@@ -5000,18 +4996,6 @@ class Job(TypedDict):
     """A free-text description."""
     schedule: str
     """The job's schedule, or that of its upstream."""
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    """The period that a run works on, in the job's time zone. Each period gets one scheduled
-    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
-    """
-    follows_upstream: NotRequired[bool]
-    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
-    inherits_covers: NotRequired[bool]
-    """Set on a job without a schedule if `covers` only shows that of its upstream."""
-    latest_only: NotRequired[bool]
-    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
     cluster's, and a stored one keeps its own.
@@ -5030,8 +5014,26 @@ class Job(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
-    schedule_seed: NotRequired[str]
-    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
@@ -5048,10 +5050,13 @@ class Job(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
-    """The inputs that a run accepts: a list of declarations, or a map of default values."""
-    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
-    """Input values for each of the job's schedules, by its expression."""
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -5079,6 +5084,14 @@ class Job(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
+    """How readily unusual durations and failures are reported as anomalies."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
     metrics: NotRequired[dict[str, str | MetricEntry]]
@@ -5093,31 +5106,14 @@ class Job(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    schedule_seed: NotRequired[str]
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
-    template: NotRequired[str]
-    """A template, as category/name, that defines the job. The document must also have the
-    template's `version`, and its other fields override the template's. Responses have tags
-    instead.
-    """
-    values: NotRequired[dict[str, Any]]
-    """The values of the template's variables. `***` keeps a stored secret."""
-    code: NotRequired[CodeReference]
-    """The files and packages with which the job's commands run. In a file, write the path of
-    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
-    """
-    fresh: NotRequired[bool]
-    """Whether each attempt starts with nothing but the code. By default, what a successful run
-    leaves in its working folder is there for the next step and the next run.
-    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    pause_after_failures: NotRequired[int]
-    """Pause the job after this many consecutive failed runs. 0 means never."""
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
-    """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
     """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
     is also accepted.
@@ -5210,18 +5206,6 @@ class JobDocument(TypedDict):
     or @manually. Separate multiple cron expressions with semicolons. A job with
     `dependencies` can omit it, and then has the fire times of its upstream.
     """
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    """The period that a run works on, in the job's time zone. Each period gets one scheduled
-    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
-    """
-    follows_upstream: NotRequired[bool]
-    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
-    inherits_covers: NotRequired[bool]
-    """Set on a job without a schedule if `covers` only shows that of its upstream."""
-    latest_only: NotRequired[bool]
-    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
     cluster's, and a stored one keeps its own.
@@ -5240,8 +5224,26 @@ class JobDocument(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
-    schedule_seed: NotRequired[str]
-    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
@@ -5258,10 +5260,13 @@ class JobDocument(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
-    """The inputs that a run accepts: a list of declarations, or a map of default values."""
-    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
-    """Input values for each of the job's schedules, by its expression."""
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -5289,6 +5294,14 @@ class JobDocument(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
+    """How readily unusual durations and failures are reported as anomalies."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
     metrics: NotRequired[dict[str, str | MetricEntry]]
@@ -5303,31 +5316,14 @@ class JobDocument(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    schedule_seed: NotRequired[str]
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
-    template: NotRequired[str]
-    """A template, as category/name, that defines the job. The document must also have the
-    template's `version`, and its other fields override the template's. Responses have tags
-    instead.
-    """
-    values: NotRequired[dict[str, Any]]
-    """The values of the template's variables. `***` keeps a stored secret."""
-    code: NotRequired[CodeReference]
-    """The files and packages with which the job's commands run. In a file, write the path of
-    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
-    """
-    fresh: NotRequired[bool]
-    """Whether each attempt starts with nothing but the code. By default, what a successful run
-    leaves in its working folder is there for the next step and the next run.
-    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    pause_after_failures: NotRequired[int]
-    """Pause the job after this many consecutive failed runs. 0 means never."""
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
-    """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
     """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
     is also accepted.
@@ -5352,12 +5348,6 @@ class JobDocumentPatch(TypedDict):
     renamed_from: NotRequired[str | None]
     description: NotRequired[str | None]
     schedule: NotRequired[str | None]
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    follows_upstream: NotRequired[bool | None]
-    inherits_covers: NotRequired[bool | None]
-    latest_only: NotRequired[bool | None]
     timezone: NotRequired[str | None]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"] | None]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"] | None]
@@ -5365,7 +5355,14 @@ class JobDocumentPatch(TypedDict):
     ends_at: NotRequired[str | None]
     calendar: NotRequired[str | None]
     on_closed: NotRequired[Literal["skip", "next", "previous"] | None]
-    schedule_seed: NotRequired[str | None]
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    follows_upstream: NotRequired[bool | None]
+    inherits_covers: NotRequired[bool | None]
+    latest_only: NotRequired[bool | None]
+    code: NotRequired[CodeReferencePatch | None]
+    fresh: NotRequired[bool | None]
     command: NotRequired[str | dict[str, Any] | None]
     host: NotRequired[str | None]
     image: NotRequired[str | None]
@@ -5374,8 +5371,8 @@ class JobDocumentPatch(TypedDict):
     url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
-    schedule_inputs: NotRequired[dict[str, dict[str, Any] | None] | None]
+    template: NotRequired[str | None]
+    values: NotRequired[dict[str, Any] | None]
     retry_policy: NotRequired[RetryPolicyPatch | None]
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
@@ -5386,18 +5383,17 @@ class JobDocumentPatch(TypedDict):
     semaphores: NotRequired[list[str] | None]
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
+    schedule_inputs: NotRequired[dict[str, dict[str, Any] | None] | None]
+    pause_after_failures: NotRequired[int | None]
     success_condition: NotRequired[str | None]
     metrics: NotRequired[dict[str, str | MetricEntry | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
+    schedule_seed: NotRequired[str | None]
     separate_streams: NotRequired[bool | None]
-    template: NotRequired[str | None]
-    values: NotRequired[dict[str, Any] | None]
-    code: NotRequired[CodeReferencePatch | None]
-    fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
-    pause_after_failures: NotRequired[int | None]
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
     region_config: NotRequired[RegionConfigPatch | None]
     window: NotRequired[str | None]
@@ -5436,18 +5432,6 @@ class JobOptions(TypedDict):
     """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    """The period that a run works on, in the job's time zone. Each period gets one scheduled
-    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
-    """
-    follows_upstream: NotRequired[bool]
-    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
-    inherits_covers: NotRequired[bool]
-    """Set on a job without a schedule if `covers` only shows that of its upstream."""
-    latest_only: NotRequired[bool]
-    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
     cluster's, and a stored one keeps its own.
@@ -5466,8 +5450,26 @@ class JobOptions(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
-    schedule_seed: NotRequired[str]
-    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
@@ -5480,10 +5482,13 @@ class JobOptions(TypedDict):
     """With `image`, the connection to a Kubernetes cluster, or `dispatch.kubernetes`."""
     url: NotRequired[str]
     """Short for `webhook.url`."""
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
-    """The inputs that a run accepts: a list of declarations, or a map of default values."""
-    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
-    """Input values for each of the job's schedules, by its expression."""
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
@@ -5505,6 +5510,14 @@ class JobOptions(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
+    """How readily unusual durations and failures are reported as anomalies."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
     metrics: NotRequired[dict[str, str | MetricEntry]]
@@ -5519,31 +5532,14 @@ class JobOptions(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    schedule_seed: NotRequired[str]
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
-    template: NotRequired[str]
-    """A template, as category/name, that defines the job. The document must also have the
-    template's `version`, and its other fields override the template's. Responses have tags
-    instead.
-    """
-    values: NotRequired[dict[str, Any]]
-    """The values of the template's variables. `***` keeps a stored secret."""
-    code: NotRequired[CodeReference]
-    """The files and packages with which the job's commands run. In a file, write the path of
-    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
-    """
-    fresh: NotRequired[bool]
-    """Whether each attempt starts with nothing but the code. By default, what a successful run
-    leaves in its working folder is there for the next step and the next run.
-    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    pause_after_failures: NotRequired[int]
-    """Pause the job after this many consecutive failed runs. 0 means never."""
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
-    """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
     """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
     is also accepted.
@@ -6126,18 +6122,6 @@ class ListedJob(TypedDict):
     """A free-text description."""
     schedule: str
     """The job's schedule, or that of its upstream."""
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    """The period that a run works on, in the job's time zone. Each period gets one scheduled
-    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
-    """
-    follows_upstream: NotRequired[bool]
-    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
-    inherits_covers: NotRequired[bool]
-    """Set on a job without a schedule if `covers` only shows that of its upstream."""
-    latest_only: NotRequired[bool]
-    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
     cluster's, and a stored one keeps its own.
@@ -6156,8 +6140,26 @@ class ListedJob(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
-    schedule_seed: NotRequired[str]
-    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
@@ -6174,10 +6176,13 @@ class ListedJob(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
-    """The inputs that a run accepts: a list of declarations, or a map of default values."""
-    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
-    """Input values for each of the job's schedules, by its expression."""
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -6205,6 +6210,14 @@ class ListedJob(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
+    """How readily unusual durations and failures are reported as anomalies."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
     metrics: NotRequired[dict[str, str | MetricEntry]]
@@ -6219,31 +6232,14 @@ class ListedJob(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    schedule_seed: NotRequired[str]
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
-    template: NotRequired[str]
-    """A template, as category/name, that defines the job. The document must also have the
-    template's `version`, and its other fields override the template's. Responses have tags
-    instead.
-    """
-    values: NotRequired[dict[str, Any]]
-    """The values of the template's variables. `***` keeps a stored secret."""
-    code: NotRequired[CodeReference]
-    """The files and packages with which the job's commands run. In a file, write the path of
-    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
-    """
-    fresh: NotRequired[bool]
-    """Whether each attempt starts with nothing but the code. By default, what a successful run
-    leaves in its working folder is there for the next step and the next run.
-    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    pause_after_failures: NotRequired[int]
-    """Pause the job after this many consecutive failed runs. 0 means never."""
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
-    """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
     """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
     is also accepted.
@@ -9358,6 +9354,12 @@ class ReportToWrite(TypedDict):
     """Report only on jobs that have all of these tags."""
     slo: NotRequired[float]
     """Target fraction of successful runs."""
+    channel: NotRequired[str]
+    """The channel to which the report is sent."""
+    format: NotRequired[Literal["pdf", "xlsx", "html", "csv"]]
+    """The format of the file that is sent."""
+    only_if_rows: NotRequired[bool]
+    """Whether a report without any rows is left unsent."""
 
 
 class ReportToWritePatch(TypedDict):
@@ -9369,6 +9371,9 @@ class ReportToWritePatch(TypedDict):
     job: NotRequired[str | None]
     tags: NotRequired[dict[str, str | None] | None]
     slo: NotRequired[float | None]
+    channel: NotRequired[str | None]
+    format: NotRequired[Literal["pdf", "xlsx", "html", "csv"] | None]
+    only_if_rows: NotRequired[bool | None]
 
 
 class ReportedMetrics(TypedDict):
@@ -12802,9 +12807,7 @@ class Webhook(TypedDict):
     that server.
     """
     retry_codes: NotRequired[list[int | str]]
-    """Status codes and ranges that cause a retry. By default, all failures are retried if the
-    job sets `retry_policy`, and otherwise only temporary errors.
-    """
+    """Status codes and ranges that cause a retry. By default, those that may be temporary do."""
     follow_redirects: NotRequired[bool | None]
     """Whether to follow HTTP redirects. Null uses the node's setting."""
     signing_keys: NotRequired[list[str]]
@@ -13148,18 +13151,6 @@ class Workflow(TypedDict):
     """A free-text description."""
     schedule: str
     """The job's schedule, or that of its upstream."""
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    """The period that a run works on, in the job's time zone. Each period gets one scheduled
-    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
-    """
-    follows_upstream: NotRequired[bool]
-    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
-    inherits_covers: NotRequired[bool]
-    """Set on a job without a schedule if `covers` only shows that of its upstream."""
-    latest_only: NotRequired[bool]
-    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
     cluster's, and a stored one keeps its own.
@@ -13178,8 +13169,26 @@ class Workflow(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
-    schedule_seed: NotRequired[str]
-    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
@@ -13196,10 +13205,13 @@ class Workflow(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
-    inputs: dict[str, Any]
-    """The inputs that were written as a map of default values."""
-    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
-    """Input values for each of the job's schedules, by its expression."""
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -13227,6 +13239,14 @@ class Workflow(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
+    """How readily unusual durations and failures are reported as anomalies."""
+    inputs: dict[str, Any]
+    """The inputs that were written as a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
     metrics: NotRequired[dict[str, str | MetricEntry]]
@@ -13241,31 +13261,14 @@ class Workflow(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    schedule_seed: NotRequired[str]
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
-    template: NotRequired[str]
-    """A template, as category/name, that defines the job. The document must also have the
-    template's `version`, and its other fields override the template's. Responses have tags
-    instead.
-    """
-    values: NotRequired[dict[str, Any]]
-    """The values of the template's variables. `***` keeps a stored secret."""
-    code: NotRequired[CodeReference]
-    """The files and packages with which the job's commands run. In a file, write the path of
-    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
-    """
-    fresh: NotRequired[bool]
-    """Whether each attempt starts with nothing but the code. By default, what a successful run
-    leaves in its working folder is there for the next step and the next run.
-    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    pause_after_failures: NotRequired[int]
-    """Pause the job after this many consecutive failed runs. 0 means never."""
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
-    """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
     """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
     is also accepted.
@@ -13340,18 +13343,6 @@ class WorkflowDocument(TypedDict):
     """Schedule of the workflow, in the same format as a job's. By default it only runs
     manually.
     """
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    """The period that a run works on, in the job's time zone. Each period gets one scheduled
-    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
-    """
-    follows_upstream: NotRequired[bool]
-    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
-    inherits_covers: NotRequired[bool]
-    """Set on a job without a schedule if `covers` only shows that of its upstream."""
-    latest_only: NotRequired[bool]
-    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated. By default, a new job gets the
     cluster's, and a stored one keeps its own.
@@ -13370,8 +13361,26 @@ class WorkflowDocument(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
-    schedule_seed: NotRequired[str]
-    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
+    fresh: NotRequired[bool]
+    """Whether each attempt starts with nothing but the code. By default, what a successful run
+    leaves in its working folder is there for the next step and the next run.
+    """
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`."""
     host: NotRequired[str]
@@ -13388,10 +13397,13 @@ class WorkflowDocument(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
-    """The inputs that a run accepts: a list of declarations, or a map of default values."""
-    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
-    """Input values for each of the job's schedules, by its expression."""
+    template: NotRequired[str]
+    """A template, as category/name, that defines the job. The document must also have the
+    template's `version`, and its other fields override the template's. Responses have tags
+    instead.
+    """
+    values: NotRequired[dict[str, Any]]
+    """The values of the template's variables. `***` keeps a stored secret."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -13417,6 +13429,14 @@ class WorkflowDocument(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
+    """How readily unusual durations and failures are reported as anomalies."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
     metrics: NotRequired[dict[str, str | MetricEntry]]
@@ -13431,31 +13451,14 @@ class WorkflowDocument(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    schedule_seed: NotRequired[str]
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
-    template: NotRequired[str]
-    """A template, as category/name, that defines the job. The document must also have the
-    template's `version`, and its other fields override the template's. Responses have tags
-    instead.
-    """
-    values: NotRequired[dict[str, Any]]
-    """The values of the template's variables. `***` keeps a stored secret."""
-    code: NotRequired[CodeReference]
-    """The files and packages with which the job's commands run. In a file, write the path of
-    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
-    """
-    fresh: NotRequired[bool]
-    """Whether each attempt starts with nothing but the code. By default, what a successful run
-    leaves in its working folder is there for the next step and the next run.
-    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
-    pause_after_failures: NotRequired[int]
-    """Pause the job after this many consecutive failed runs. 0 means never."""
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
-    """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
     """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
     is also accepted.
@@ -13498,12 +13501,6 @@ class WorkflowDocumentPatch(TypedDict):
     renamed_from: NotRequired[str | None]
     description: NotRequired[str | None]
     schedule: NotRequired[str | None]
-    covers: NotRequired[
-        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
-    ]
-    follows_upstream: NotRequired[bool | None]
-    inherits_covers: NotRequired[bool | None]
-    latest_only: NotRequired[bool | None]
     timezone: NotRequired[str | None]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"] | None]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"] | None]
@@ -13511,7 +13508,14 @@ class WorkflowDocumentPatch(TypedDict):
     ends_at: NotRequired[str | None]
     calendar: NotRequired[str | None]
     on_closed: NotRequired[Literal["skip", "next", "previous"] | None]
-    schedule_seed: NotRequired[str | None]
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    follows_upstream: NotRequired[bool | None]
+    inherits_covers: NotRequired[bool | None]
+    latest_only: NotRequired[bool | None]
+    code: NotRequired[CodeReferencePatch | None]
+    fresh: NotRequired[bool | None]
     command: NotRequired[str | dict[str, Any] | None]
     host: NotRequired[str | None]
     image: NotRequired[str | None]
@@ -13520,8 +13524,8 @@ class WorkflowDocumentPatch(TypedDict):
     url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
-    schedule_inputs: NotRequired[dict[str, dict[str, Any] | None] | None]
+    template: NotRequired[str | None]
+    values: NotRequired[dict[str, Any] | None]
     retry_policy: NotRequired[RetryPolicyPatch | None]
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
@@ -13532,18 +13536,17 @@ class WorkflowDocumentPatch(TypedDict):
     semaphores: NotRequired[list[str] | None]
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
+    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
+    schedule_inputs: NotRequired[dict[str, dict[str, Any] | None] | None]
+    pause_after_failures: NotRequired[int | None]
     success_condition: NotRequired[str | None]
     metrics: NotRequired[dict[str, str | MetricEntry | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
+    schedule_seed: NotRequired[str | None]
     separate_streams: NotRequired[bool | None]
-    template: NotRequired[str | None]
-    values: NotRequired[dict[str, Any] | None]
-    code: NotRequired[CodeReferencePatch | None]
-    fresh: NotRequired[bool | None]
     keep_log: NotRequired[bool | None]
-    pause_after_failures: NotRequired[int | None]
-    anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
     region_config: NotRequired[RegionConfigPatch | None]
     window: NotRequired[str | None]

@@ -14,11 +14,11 @@ from typing import Any, Final, NamedTuple
 
 from engine.guard.policy.operators import NEGATED_OPERATORS, POSITIVE_OPERATORS, is_plain, measure
 from engine.model.expressions.pattern import PatternInputTooLong
-from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS, FIELDS
 from engine.model.jobs.job import Document
+from engine.model.jobs.written_fields import ALWAYS_SHOWN_FIELDS, OPTIONAL_FIELDS
 from engine.model.kinds import KINDS
 from engine.model.kinds.policy import ORDERING_OPERATORS, Condition, Operator, PolicySpec
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 CASES_MAX: Final = 200
 PAIRS_MAX: Final = 5_000
@@ -98,13 +98,7 @@ def rule_warnings(spec: PolicySpec) -> list[RuleWarning]:
 def unknown_fields(spec: PolicySpec) -> list[Document]:
     """Return the fields that a policy's rules use but its type lacks, with suggestions."""
     if spec.applies_to_jobs:
-        valid_fields = {
-            *ALWAYS_SHOWN_FIELDS,
-            "webhook",
-            "dispatch",
-            "literal_secrets",
-            *(field.parts[0] for field in FIELDS),
-        }
+        valid_fields = {*ALWAYS_SHOWN_FIELDS, *OPTIONAL_FIELDS, "dispatch", "literal_secrets"}
     else:
         valid_fields = {"name", "namespace", *KINDS[spec.type].spec.model_fields}
     paths = {path for rule in spec.rules if rule.condition for path in rule.condition.fields()}

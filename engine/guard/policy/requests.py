@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from engine.model.connection import Connection
-from engine.model.jobs.explicit_fields import lower_origin
+from engine.model.jobs.written_fields import lower_origin
 from engine.model.kinds.policy import UNARY_OPERATORS, Condition
 from engine.model.resource import Resource
 from engine.model.workflows.workflow_document import STEP_JOB_FIELDS

@@ -23,9 +23,9 @@ from engine.guard.policy.requests import (
 from engine.guard.policy.times import PolicySchedule
 from engine.model.credentials.literal_secrets import job_literal_secrets
 from engine.model.expressions.pattern import PatternInputTooLong
-from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.job import Document, JobSpec
 from engine.model.jobs.tags import has_tag, split_tag
+from engine.model.jobs.written_fields import as_written
 from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import EXECUTION, JOB, Action, PolicySpec, instant_of
 from engine.model.workflows.workflow import step_spec

@@ -12,9 +12,9 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.guard.policy.rules import Policies, Subject, Violation, job_subject, step_subjects
 from engine.model.jobs.document import parse_job
-from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS, explicit_field_markers
 from engine.model.jobs.job import Document
 from engine.model.jobs.short_form import expanded
+from engine.model.jobs.written_fields import ALWAYS_SHOWN_FIELDS, explicit_field_markers
 from engine.model.kinds.policy import Action, PolicySpec, PolicyTest, instant_of
 
 _URL: Final = "http://example.org/"

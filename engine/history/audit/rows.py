@@ -12,9 +12,10 @@ from msgspec import structs
 from engine.core.clock import rfc3339
 from engine.history.migrations.job_documents import stored_document
 from engine.model.credentials.redaction import HIDDEN, redacted_body
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job, unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.model.resource import Resource
 from engine.model.runs.public_request import redacted_options
 from engine.proof.record import REDACTED_COPY

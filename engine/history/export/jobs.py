@@ -17,8 +17,8 @@ from engine.core.files import atomic_path
 from engine.core.ids import Instant
 from engine.history.storage.columns import arrow_array, arrow_table
 from engine.history.storage.schema import JOBS
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.targets import PROTOCOLS, read_options
 
 if TYPE_CHECKING:

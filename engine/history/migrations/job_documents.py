@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 
 
 def stored_document(job: Job) -> Document:

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from functools import cache
 
 from msgspec import structs
 
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.defaults import Defaults, default_fields
-from engine.model.jobs.document import READ_ONLY, job_document, parse_job
-from engine.model.jobs.explicit_fields import as_written, has_cronjob_timeout
+from engine.model.jobs.document import default_document, parse_job
+from engine.model.jobs.fields import READ_ONLY
 from engine.model.jobs.following import inherited_fields
-from engine.model.jobs.job import Document, Job, unsaved_job
+from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
+from engine.model.jobs.written_fields import as_written, has_cronjob_timeout
 
 
 def compact_document(job: Job, defaults: Defaults) -> Document:
@@ -20,7 +21,7 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
     full = {name: value for name, value in job_document(job).items() if name not in READ_ONLY}
     with suppress(InvalidDocument):
         required = {"name": job.name, "schedule": job.spec.schedule, **_target(job, full)}
-        options = _differences(full, _usual_fields() | default_fields(full, defaults))
+        options = _differences(full, default_document() | default_fields(full, defaults))
         if has_cronjob_timeout(job.spec):
             options.pop("timeout", None)
         if "timeout" in job.spec.written:  # it states the default, as a policy may require
@@ -41,16 +42,9 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
     return full
 
 
-@cache
-def _usual_fields() -> Document:
-    """Return the fields of a job that sends a request, and sets nothing else."""
-    spec, enabled = parse_job({"name": "any", "schedule": "@daily", "url": "http://any"})
-    return job_document(unsaved_job(spec, enabled=enabled))
-
-
 def _target(job: Job, full: Document) -> Document:
     if job.spec.calls_a_url:
-        webhook = _differences(full["webhook"], _usual_fields()["webhook"])
+        webhook = _differences(full["webhook"], default_document()["webhook"])
         return webhook if webhook == {"url": job.spec.webhook.url} else {"webhook": webhook}
     dispatch = as_written(job.spec, job.enabled)["dispatch"]
     if job.spec.is_workflow:  # otherwise the exported text would become its source

@@ -1,4 +1,4 @@
-"""Reads a job's `covers`, and finds the period of a run and the upstream work for that period."""
+"""Checks a job's `covers`, and finds the period of a run and the upstream work for that period."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ import re
 from datetime import timedelta
 from typing import Final
 
-from msgspec import json, structs
+from msgspec import json
 
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.runs.context import RunContext
 from engine.model.runs.inputs import run_values_read
-from engine.model.validation.reader import Reader
+from engine.model.validation.document_model import Problems
 from engine.timing.closures import ClosedRule
 from engine.timing.parse import schedule_of
 from engine.timing.periods import Covers, Dates, last_day_of, repeated_period
@@ -27,30 +27,20 @@ _DATE_VALUES: Final = frozenset(
 _DATE_NAMES: Final = re.compile(rb"CHRONOS_(DATE|PERIOD_|SCHEDULED_TIME)")
 
 
-def with_covers(reader: Reader, spec: JobSpec, key: str, *, has_times: bool) -> JobSpec:
-    """Return a spec with the `covers` of its document, which must fit its own valid schedule."""
-    if reader.take("covers") in (None, ""):
-        return spec
-    known_problems = len(reader.problems)
-    covers = reader.choice("covers", Covers, Covers.DAY)
-    if has_times and len(reader.problems) == known_problems:
-        _check_one_run_each(reader, spec, covers, key)
-    return structs.replace(spec, covers=covers)
-
-
-def _check_one_run_each(reader: Reader, spec: JobSpec, covers: Covers, key: str) -> None:
+def check_one_run_each(spec: JobSpec, covers: Covers, key: str, problems: Problems) -> None:
+    """Check that a job's valid schedule gives each period exactly one run."""
     if period := repeated_period(covers, spec.timing, key):
         reason = f"the schedule fires more than once for one {covers.unit}, as for {period.date}"
         hint = f"use a schedule that fires once per {covers.unit}, or cover a shorter period"
-        reader.add_problem("covers", reason, hint)
+        problems.add("covers", reason, hint)
     if not spec.calendar or spec.on_closed is ClosedRule.SKIP:
         return
     if covers.unit in ("hour", "day"):
         reason = f"a moved run would merge with the run for another {covers.unit}"
-        reader.add_problem("on_closed", reason, "use skip, or remove covers")
+        problems.add("on_closed", reason, "use skip, or remove covers")
     elif spec.on_closed is ClosedRule.PREVIOUS:
         reason = f"a run could move into the {covers.unit} that it covers"
-        reader.add_problem("on_closed", reason, "use next or skip, or remove covers")
+        problems.add("on_closed", reason, "use next or skip, or remove covers")
 
 
 def dates_of_run(job: Job, context: RunContext | None) -> Dates:

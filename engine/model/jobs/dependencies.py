@@ -1,4 +1,4 @@
-"""Parses and formats a job's `dependencies` field: the other jobs that it waits for."""
+"""A job's `dependencies`: the other jobs that it waits for."""
 
 from __future__ import annotations
 
@@ -7,19 +7,16 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Final
 
-from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.core.graphs import reachable
 from engine.core.value import Value
-from engine.model.validation.reader import Reader
 
 TIMEOUT_US: Final = 24 * 3600 * SECOND_US
 FIELD: Final = "dependencies"
 DEPENDENCY_ALIASES: Final = ("depends_on", "dependsOn")
 """Aliases of the `dependencies` field that other systems use."""
 OPTIONS: Final = ("wait_for_repair", "every_fire_time", "wait_for_previous")
-_HINT: Final = "names of jobs, such as [extract, billing/close]"
 
 
 class Condition(StrEnum):
@@ -58,55 +55,6 @@ class Dependencies(Value, frozen=True, kw_only=True):
     def options(self) -> list[str]:
         """The names of the options that are turned on."""
         return [name for name in OPTIONS if getattr(self, name)]
-
-
-def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | None:
-    """Parse a job's dependencies, which are given as a list of names or as an object.
-
-    Args:
-        job: the reader of the job's document.
-        namespace: the job's namespace.
-        name: the job's name.
-    """
-    present = [
-        key for key in (FIELD, *DEPENDENCY_ALIASES) if job.take(key) not in (None, "", [], {})
-    ]
-    if not present:
-        return None
-    field = present[0]
-    if len(present) > 1:
-        job.add_problem(present[1], f"cannot be combined with {field}", "use only one of them")
-    if isinstance(job.take(field), Mapping):
-        dependencies = _read(Reader(job.take(field), field, job.problems), namespace)
-    else:
-        dependencies = Dependencies(
-            depends_on=job.names(field, namespace, most=limits.DEPENDENCIES.maximum, hint=_HINT)
-        )
-    if f"{namespace}/{name}" in dependencies.depends_on:
-        job.add_problem(field, f"{name} would wait for itself", "name other jobs")
-    return dependencies if dependencies.depends_on or dependencies.options else None
-
-
-def _read(reader: Reader, namespace: str) -> Dependencies:
-    key = next(
-        (key for key in DEPENDENCY_ALIASES if reader.take(key) is not None), DEPENDENCY_ALIASES[0]
-    )
-    dependencies = Dependencies(
-        depends_on=reader.names(key, namespace, most=limits.DEPENDENCIES.maximum, hint=_HINT),
-        condition=reader.choice("condition", Condition, Condition.ALL_SUCCESS),
-        timeout_us=reader.duration(
-            "timeout", TIMEOUT_US, low=SECOND_US, high=limits.DEPENDENCY_TIMEOUT.maximum
-        ),
-        **{name: reader.flag(name, False) for name in OPTIONS},
-    )
-    needs_upstream = dependencies.wait_for_repair or dependencies.every_fire_time
-    needs_upstream |= (
-        dependencies.wait_for_previous and dependencies.condition is not Condition.ALL_SUCCESS
-    )
-    if needs_upstream and not dependencies.depends_on:
-        reader.add_problem(key, "is missing", _HINT)
-    reader.close()
-    return dependencies
 
 
 def dependencies_document(

@@ -1,38 +1,40 @@
-"""Parses and formats job documents, with one parser for REST, YAML, the CLI and console.
+"""Converts a job's document to its stored form, for REST, YAML, the CLI and the console.
 
-The parser collects all errors at once, each with the field's path, the reason and a hint.
+`fields.JobDocument` checks each field alone. This module checks them together, and reports all
+problems at once, each with the field's path, the reason and a hint.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from contextlib import suppress
-from copy import copy
 from dataclasses import replace
-from typing import Any
+from functools import cache
+from typing import Any, Final
 
 from msgspec import structs
 
 from engine.core import limits
-from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import Instant
-from engine.model.calendar import NAME as CALENDAR_NAME
 from engine.model.credentials.references import (
     has_escapes,
     is_level_4_name,
     secrets_in_options,
     secrets_in_webhook,
 )
-from engine.model.expressions.expression import expressions_in, is_path
-from engine.model.jobs.code import code_document, read_code
-from engine.model.jobs.coverage import with_covers
-from engine.model.jobs.declared_inputs import input_document
-from engine.model.jobs.defaults import BUILT_IN, Defaults, defaults_for, retry_policy_document
-from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
-from engine.model.jobs.following import lacks_own_schedule, with_timing_of
+from engine.model.jobs import part_fields
+from engine.model.jobs.code import PACK_HINT, Code
+from engine.model.jobs.coverage import check_one_run_each
+from engine.model.jobs.defaults import BUILT_IN, Defaults, defaults_for
+from engine.model.jobs.dependencies import (
+    DEPENDENCY_ALIASES,
+    FIELD,
+    Condition,
+    Dependencies,
+)
+from engine.model.jobs.fields import BLANK_SPEC, NAME_HINT, READ_ONLY, JobDocument
+from engine.model.jobs.following import COPIED_FIELDS, lacks_own_schedule, with_timing_of
 from engine.model.jobs.image_form import ENGINES
 from engine.model.jobs.job import (
     COMMAND,
@@ -40,54 +42,36 @@ from engine.model.jobs.job import (
     HEARTBEAT,
     TEMPLATE_TAGS,
     WORKFLOW,
-    AfterLastRun,
-    Concurrency,
     Document,
     Guarantee,
     Job,
     JobSpec,
-    MissedRunPolicy,
     RetryPolicy,
-    Sensitivity,
     Target,
     Webhook,
-    WhenFull,
-    WindowStart,
+    unsaved_job,
 )
-from engine.model.jobs.region_config import read_region_config, region_config_document
+from engine.model.jobs.job_document import job_document
+from engine.model.jobs.region_config import RegionConfig, Routing
 from engine.model.jobs.short_form import expanded, refers_to_template
-from engine.model.jobs.target_document import read_target, target_document
-from engine.model.jobs.upgrade_fields import with_upgrade_fields
+from engine.model.jobs.target_document import read_target
+from engine.model.jobs.upgrade_fields import with_upgrade_values
 from engine.model.runs.inputs import evaluates_expressions, run_values_read
-from engine.model.validation.reader import NAME, Reader, shown
+from engine.model.validation.document_model import Problems
+from engine.model.validation.field_types import check_pairs_size
+from engine.model.validation.names import qualified
 from engine.model.validation.texts import texts_in, webhook_texts
 from engine.model.workflows.workflow_document import read_steps
-from engine.timing.closures import ClosedRule
-from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.interval import shortest_interval
-from engine.timing.parse import MANUALLY, Timing, is_reboot, schedule_of
-from engine.timing.schedule import Schedule
+from engine.timing.parse import MANUALLY, is_reboot, schedule_of
 from engine.timing.schedule_words import dialect_conflict, is_in_words, read_schedule
 
-FAILURES_MAX = 100_000
-MULTIPLIER_MAX = 10.0
-RECIPIENTS = re.compile(r"[\w.+%=/'@ ,-]{1,1000}", re.ASCII)
-
-READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
-_REMOVED_FIELDS = ("compatibility", "defaulted", "repeatable")
-_COMMAND_OPTIONS = ("user", "env", "directory", "shell", "mode", "labels")
-_READ_ONLY_EXTRA = (
-    "last_status",
-    "health",
-    "generation",
-    "paused",
-    "ping",
-    "waited_for_by",
-    "canary",
-    "suspended_reason",
-    *("needs_review", "authored_by", "approved_by"),
-)
+_TIMEOUT_US_MIN: Final = 1000
+_REMOVED_FIELDS: Final = ("compatibility", "defaulted", "repeatable")
+_COMMAND_OPTIONS: Final = ("user", "env", "directory", "shell", "mode", "labels")
+_MISPLACED: Final = frozenset({*_REMOVED_FIELDS, *_COMMAND_OPTIONS})
+_TIMING_FIELDS: Final = (*COPIED_FIELDS, "covers", "window", "window_start")
 
 
 def parse_job(
@@ -106,125 +90,147 @@ def parse_job(
     if refers_to_template(document):
         hint = "create the job with chronosctl apply, or with the API for jobs"
         raise InvalidDocument([Problem("template", "cannot be used here", hint)])
-    problems: list[Problem] = []
-    zone = stored.spec.timezone if stored else defaults.timezone or "UTC"
+    problems = Problems()
     document = _with_schedule_expression(document, stored, problems)
-    reader = Reader(expanded(document), "", problems)
-    name = reader.text("name", stored.name if stored else "")
-    if not NAME.match(name) and not any(p.field == "name" for p in problems):
-        reason = f"{shown(name)} is not a name" if name else "is missing"
-        reader.add_problem(
-            "name", reason, "1 to 128 letters, digits, '.', '_' or '-', e.g. nightly-backup"
-        )
-    namespace = reader.text("namespace", stored.namespace if stored else "default") or "default"
-    if not NAME.match(namespace):
-        reader.add_problem(
-            "namespace", f"{shown(namespace)} is not a name", "letters, digits, . _ -"
-        )
+    job = problems.read(JobDocument, _without_misplaced(expanded(document), problems))
     is_follower = lacks_own_schedule(document)
-    timed = _timing_spec(reader, stored.id if stored else "", zone, is_follower=is_follower)
-    webhook, report, target = read_target(reader, stored, defaults.report_kinds, namespace)
-    guarantee = reader.choice("guarantee", Guarantee, Guarantee.AT_LEAST_ONCE)
-    calls = bool(webhook.url or webhook.connection)
-    if guarantee is Guarantee.EFFECT_ONCE and calls and not webhook.status_url:
-        reason = "needs a webhook.status_url to check the result"
-        reader.add_problem("guarantee", reason, "webhook: {status_url: /runs/{execution_id}}")
-    if guarantee is Guarantee.EFFECT_ONCE and target and target.protocol != HEARTBEAT:
-        reader.add_problem(
-            "guarantee",
-            "effect_once works only with a webhook target",
-            "at_least_once, at_most_once",
-        )
+    spec = _converted(job, problems, stored, defaults, is_follower=is_follower)
+    _check_timing(spec, stored.id if stored else "", problems, is_follower=is_follower)
+    if spec.follows_upstream:
+        spec = _as_follower(spec, stored, problems, says_inherited=job.inherits_covers)
+    if stored:
+        spec = _as_edit(spec, job, stored.spec)
+    if spec.is_workflow and spec.target is not None:
+        spec = _with_steps(spec, spec.target, defaults, problems)
+    _check_target_fits(spec, problems)
+    spec = _with_expressions(spec, job, stored.spec if stored else None, problems)
+    problems.raise_if_any()
+    if stored and "enabled" not in job.model_fields_set:
+        return spec, stored.enabled
+    return spec, job.enabled
+
+
+def _without_misplaced(document: Mapping[str, Any], problems: Problems) -> Mapping[str, Any]:
+    """Report the unknown fields for which there is a better hint than a similar name."""
+    if not isinstance(document, Mapping) or _MISPLACED.isdisjoint(document):
+        return document
+    fields, dispatch = dict(document), document.get("dispatch")
+    for name in _REMOVED_FIELDS:
+        if fields.pop(name, None) is not None:
+            hint = "remove it; the changelog says what replaces it"
+            problems.add(name, "is no longer a field of a job", hint)
+    is_command = isinstance(dispatch, Mapping) and dispatch.get("type") == COMMAND
+    for name in _COMMAND_OPTIONS:
+        if is_command and fields.pop(name, None) is not None:
+            hint = f"write command: {{run: ..., {name}: ...}}"
+            problems.add(name, "is an option of the command, not a field of the job", hint)
+    return fields
+
+
+def _converted(
+    job: JobDocument,
+    problems: Problems,
+    stored: Job | None,
+    defaults: Defaults,
+    *,
+    is_follower: bool,
+) -> JobSpec:
+    """Return a job's fields in their stored form, with the defaults that depend on the job."""
+    given, before = job.model_fields_set, stored.spec if stored else None
+    name = before.name if before and "name" not in given else job.name
+    namespace = before.namespace if before and "namespace" not in given else job.namespace
+    if not name:
+        problems.add("name", "is missing", NAME_HINT)
+    if job.values is not None:
+        problems.add("values", "applies only to the field template", "remove it")
+    if job.tags:
+        with problems.collected("tags"):
+            check_pairs_size(job.tags, before.tags if before else None)
+    webhook, report, target = read_target(job, problems, stored, defaults.report_kinds, namespace)
     protocol, options = (target.protocol, target.options) if target else ("http", {})
-    usual = defaults_for(protocol, options, defaults, has_periods=bool(timed.covers) or is_follower)
-    spec = structs.replace(
-        timed,
-        guarantee=guarantee,
+    usual = defaults_for(protocol, options, defaults, has_periods=bool(job.covers) or is_follower)
+    omitted = {field: value for field, value in usual._asdict().items() if field not in given}
+    omitted["retry_policy"] = _retry_policy(job.retry_policy, usual.retry_policy, problems)
+    if "timeout_us" in given:
+        _check_timeout(job.timeout_us, target, problems)
+    return job.to_stored(
+        JobSpec,
+        **omitted,
         name=name or "-",
         namespace=namespace,
-        description=reader.text("description"),
+        schedule=job.schedule or (MANUALLY if is_follower else ""),
+        timezone=job.timezone or (before.timezone if before else defaults.timezone or "UTC"),
+        follows_upstream=job.follows_upstream or is_follower,
+        inherits_covers=False,
         webhook=webhook,
-        secrets=_secrets(webhook, target, namespace, stored),
-        has_escapes=has_escapes(texts_in(target.options) if target else webhook_texts(webhook)),
         report=report,
         target=target,
-        retry_policy=_retry_policy(reader, usual.retry_policy),
-        timeout_us=reader.duration(
-            "timeout", usual.timeout_us, low=1000, high=timeout_us_max(target)
-        ),
-        concurrency=reader.choice("concurrency", Concurrency, usual.concurrency),
-        missed_run_policy=reader.choice(
-            "missed_run_policy", MissedRunPolicy, usual.missed_run_policy
-        ),
-        catch_up_us=_catch_up(reader),
-        tags=reader.strings("tags", stored=stored.spec.tags if stored else {}),
-        semaphores=_semaphores(reader, namespace),
-        on_full=reader.choice("on_full", WhenFull, WhenFull.WAIT),
-        after_last_run=reader.choice("after_last_run", AfterLastRun, AfterLastRun.KEEP),
-        anomaly_sensitivity=_sensitivity(reader),
-        pause_after_failures=reader.number("pause_after_failures", 0, 0, FAILURES_MAX, int),
-        success_condition=reader.text("success_condition").strip(),
-        dependencies=read_dependencies(reader, namespace, name),
-        region_config=read_region_config(reader),
-        schedule_seed=(stored.spec if stored else timed).schedule_seed,
-        as_cron=reader.flag("as_cron", usual.as_cron),
-        mail_output=_mail_output(reader),
-        keep_log=reader.flag("keep_log", False),
-        follows_upstream=reader.flag("follows_upstream", False) or is_follower,
-        latest_only=reader.flag("latest_only", False),
-        fresh=reader.flag("fresh", False),
-        code=read_code(reader, stored.spec.code if stored else None),
+        secrets=_secrets(webhook, target, namespace, stored),
+        has_escapes=has_escapes(texts_in(target.options) if target else webhook_texts(webhook)),
+        code=job.code and read_code(job.code, problems),
+        # All jobs take their permits in the same order.
+        semaphores=tuple(sorted(qualified(job.semaphores, namespace))),
+        dependencies=_dependencies(job, f"{namespace}/{name}", problems),
+        region_config=job.region_config and _region_config(job.region_config, problems),
+        inputs=(),
+        schedule_inputs={},
+        metrics=(),
     )
-    if stored and stored.spec.template_secrets is not None and _is_filled_alike(spec, stored.spec):
-        spec = structs.replace(spec, template_secrets=stored.spec.template_secrets)
-    says_inherited = reader.flag("inherits_covers", False)
-    if spec.follows_upstream:
-        spec = _as_follower(reader, spec, stored, says_inherited=says_inherited)
-    spec = with_upgrade_fields(reader, document, spec, stored.spec if stored else None)
-    if spec.is_workflow and target is not None:
-        spec = _with_steps(spec, target, defaults, problems)
-    if spec.code and not problems and not any(part.has_workspace for part in spec.parts):
+
+
+def _as_edit(spec: JobSpec, job: JobDocument, stored: JobSpec) -> JobSpec:
+    """Return a spec with what it keeps from the one that it replaces."""
+    spec = structs.replace(spec, schedule_seed=stored.schedule_seed)
+    if spec.code and stored.code and spec.code.digest == stored.code.digest:
+        spec = structs.replace(spec, code=stored.code)  # a new commit with the same files
+    if stored.template_secrets is not None and _is_filled_alike(spec, stored):
+        spec = structs.replace(spec, template_secrets=stored.template_secrets)
+    return with_upgrade_values(spec, job.model_fields_set, stored)
+
+
+def _check_target_fits(spec: JobSpec, problems: Problems) -> None:
+    """Report the fields that a job's kind of target cannot have."""
+    if spec.guarantee is Guarantee.EFFECT_ONCE:
+        webhook = spec.webhook
+        if (webhook.url or webhook.connection) and not webhook.status_url:
+            reason = "needs a webhook.status_url to check the result"
+            problems.add("guarantee", reason, "webhook: {status_url: /runs/{execution_id}}")
+        if spec.target and spec.protocol != HEARTBEAT:
+            reason = "effect_once works only with a webhook target"
+            problems.add("guarantee", reason, "at_least_once, at_most_once")
+    if spec.code and not problems.found and not any(part.has_workspace for part in spec.parts):
         reason = "only a command on a node, on a worker or in an image can use it"
         has_image = any(part.protocol in ENGINES for part in spec.parts)
-        reader.add_problem("code", reason, "write the command as run" if has_image else "remove it")
-    if (reader.take("inputs"), reader.take("schedule_inputs")) != (None, None):
+        problems.add("code", reason, "write the command as run" if has_image else "remove it")
+    if spec.dependencies and spec.runs_elsewhere:
+        problems.add(FIELD, "a job that runs elsewhere cannot wait for others", "remove it")
+    if spec.pause_after_failures and spec.runs_elsewhere:
+        reason = "a pause cannot stop a job that runs elsewhere"
+        problems.add("pause_after_failures", reason, "remove it")
+
+
+def _with_expressions(
+    spec: JobSpec, job: JobDocument, stored: JobSpec | None, problems: Problems
+) -> JobSpec:
+    """Return a spec with its inputs and metrics, and with what its expressions need."""
+    if not job.model_fields_set.isdisjoint(("inputs", "schedule_inputs")):
         from engine.model.jobs.inputs_document import with_declared_inputs  # few jobs have any
 
-        spec = with_declared_inputs(reader, spec)
-    if (metrics := reader.take("metrics")) not in (None, {}):
+        spec = with_declared_inputs(spec, job, problems)
+    if job.metrics:
         from engine.model.jobs.metrics import with_metrics  # few jobs have any
 
-        spec = with_metrics(spec, metrics, reader)
+        spec = with_metrics(spec, job.metrics, problems)
     if spec.success_condition:
         from engine.model.jobs.success_condition import check_condition  # few jobs have one
 
-        check_condition(spec, reader)
-    if evaluates_expressions(spec, stored.spec if stored else None):
+        check_condition(spec, problems)
+    if evaluates_expressions(spec, stored):
         spec = structs.replace(spec, has_expressions=True)
         if spec.dependencies and any(path[0] == "upstream" for path in run_values_read(spec)):
             reading = structs.replace(spec.dependencies, reads_outputs=True)
             spec = structs.replace(spec, dependencies=reading)
-    if spec.dependencies and spec.runs_elsewhere:
-        reader.add_problem(FIELD, "a job that runs elsewhere cannot wait for others", "remove it")
-    if spec.pause_after_failures and spec.runs_elsewhere:
-        reason = "a pause cannot stop a job that runs elsewhere"
-        reader.add_problem("pause_after_failures", reason, "remove it")
-    if (former := reader.text("renamed_from")) and not NAME.match(former):
-        hint = "the job's former name, without its namespace"
-        reader.add_problem("renamed_from", f"{shown(former)} is not a name", hint)
-    for removed in _REMOVED_FIELDS:
-        if reader.take(removed) is not None:
-            hint = "remove it; the changelog says what replaces it"
-            reader.add_problem(removed, "is no longer a field of a job", hint)
-    enabled = reader.flag("enabled", stored.enabled if stored else True)
-    is_command = target is not None and target.protocol == COMMAND
-    misplaced = [key for key in _COMMAND_OPTIONS if is_command and key in document]
-    for key in misplaced:
-        hint = f"write command: {{run: ..., {key}: ...}}"
-        reader.add_problem(key, "is an option of the command, not a field of the job", hint)
-    reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA, *misplaced))
-    InvalidDocument.raise_if_any(problems)
-    return spec, enabled
+    return spec
 
 
 def _is_filled_alike(spec: JobSpec, stored: JobSpec) -> bool:
@@ -234,7 +240,7 @@ def _is_filled_alike(spec: JobSpec, stored: JobSpec) -> bool:
 
 
 def _with_schedule_expression(
-    document: Mapping[str, Any], stored: Job | None, problems: list[Problem]
+    document: Mapping[str, Any], stored: Job | None, problems: Problems
 ) -> Mapping[str, Any]:
     """Return a document in which a schedule in words is replaced with its expression."""
     if not (isinstance(document, Mapping) and is_in_words(document.get("schedule"))):
@@ -242,7 +248,7 @@ def _with_schedule_expression(
     if document.get("dialect") not in (None, Dialect.DEBIAN):
         with suppress(InvalidDocument):  # anything else may be an expression of that dialect
             read_schedule(document["schedule"])
-            problems.append(dialect_conflict(document["dialect"]))
+            problems.found.append(dialect_conflict(document["dialect"]))
             return {**document, "schedule": "@daily", "dialect": None}
         return document
     zone, current = str(document.get("timezone") or ""), stored.spec.schedule if stored else ""
@@ -250,20 +256,20 @@ def _with_schedule_expression(
         return {**document, **read_schedule(document["schedule"], zone, current=current).fields}
     except InvalidDocument as error:
         # The placeholder lets the other fields be checked, among them an unknown time zone.
-        problems += [problem for problem in error.problems if problem.field == "schedule"]
+        problems.found += [problem for problem in error.problems if problem.field == "schedule"]
         return {**document, "schedule": "@daily"}
 
 
 def _as_follower(
-    reader: Reader, spec: JobSpec, stored: Job | None, *, says_inherited: bool
+    spec: JobSpec, stored: Job | None, problems: Problems, *, says_inherited: bool
 ) -> JobSpec:
     """Return a follower with the fire times that it has so far. The write looks up its upstream."""
-    if not spec.depends_on:
+    if not (spec.depends_on or any(map(problems.is_invalid, (FIELD, *DEPENDENCY_ALIASES)))):
         reason = "is missing, and the job has no dependencies whose fire times it could share"
-        reader.add_problem("schedule", reason, 'such as "0 2 * * *", or add dependencies')
+        problems.add("schedule", reason, 'such as "0 2 * * *", or add dependencies')
     if spec.region_config:
         reason = "is needed for a job with a region_config"
-        reader.add_problem("schedule", reason, "write the schedule of its upstream job")
+        problems.add("schedule", reason, "write the schedule of its upstream job")
     # A user who reads a job and changes its `covers` need not remove `inherits_covers` too.
     is_changed = stored is not None and spec.covers is not stored.spec.covers
     inherits = not spec.covers or (says_inherited and not is_changed)
@@ -274,15 +280,7 @@ def _as_follower(
     return structs.replace(with_timing_of(spec, stored.spec), covers=covers)
 
 
-def _metrics_document(spec: JobSpec) -> dict[str, Any]:
-    from engine.model.jobs.metrics import metrics_document  # few jobs have any
-
-    return metrics_document(spec)
-
-
-def _with_steps(
-    spec: JobSpec, target: Target, defaults: Defaults, problems: list[Problem]
-) -> JobSpec:
+def _with_steps(spec: JobSpec, target: Target, defaults: Defaults, problems: Problems) -> JobSpec:
     """Return a workflow's spec with its steps' requests and all secrets that they refer to."""
     usual = replace(defaults, report_kinds=(), timezone="")
     try:
@@ -290,7 +288,7 @@ def _with_steps(
             spec, target, lambda step_document: parse_job(step_document, None, usual)[0]
         )
     except InvalidDocument as error:
-        problems += [
+        problems.found += [
             replace(problem, field=f"dispatch.workflow.{problem.field}")
             for problem in error.problems
         ]
@@ -318,253 +316,115 @@ def _secrets(
     return tuple(sorted(named))
 
 
-def _mail_output(reader: Reader) -> str | bool:
-    value = reader.take("mail_output") or False
-    if not isinstance(value, str) or value.lower() in ("true", "false", "yes", "no", "on", "off"):
-        return bool(value) and reader.flag("mail_output", False)
-    if not RECIPIENTS.fullmatch(value):
-        hint = "true, or email addresses separated by commas"
-        reader.add_problem("mail_output", f"{shown(value)} is not a list of recipients", hint)
-    return value
+def _check_timeout(timeout_us: int, target: Target | None, problems: Problems) -> None:
+    if not _TIMEOUT_US_MIN <= timeout_us <= (most_us := timeout_us_max(target)):
+        hint = f"from {format_duration(_TIMEOUT_US_MIN)} to {format_duration(most_us)}"
+        problems.add("timeout", f"{format_duration(timeout_us)} is out of range", hint)
 
 
-def _sensitivity(reader: Reader) -> Sensitivity:
-    if reader.take("anomaly_sensitivity") is False:  # what YAML makes of an unquoted `off`
-        return Sensitivity.OFF
-    return reader.choice("anomaly_sensitivity", Sensitivity, Sensitivity.NORMAL)
+def _retry_policy(
+    written: part_fields.RetryPolicy | None, default: RetryPolicy, problems: Problems
+) -> RetryPolicy:
+    if written is None:
+        return default
+    given = {name: getattr(written, name) for name in written.model_fields_set}
+    policy = structs.replace(default, **given)
+    if policy.max_interval_us >= policy.initial_interval_us:
+        return policy
+    if "max_interval_us" in given:
+        reason = "is shorter than initial_interval"
+        problems.add("retry_policy.max_interval", reason, "make it at least as long")
+    return structs.replace(policy, max_interval_us=policy.initial_interval_us)
 
 
-def _semaphores(reader: Reader, namespace: str) -> tuple[str, ...]:
-    """Return a job's semaphores as `namespace/name`, sorted so all jobs use the same order."""
-    hint = "a list of names, such as [db-load]"
-    return tuple(
-        sorted(reader.names("semaphores", namespace, most=limits.SEMAPHORES.maximum, hint=hint))
-    )
+def read_code(written: part_fields.CodeReference, problems: Problems) -> Code:
+    if not written.digest:
+        problems.add("code.digest", "is missing", PACK_HINT)
+    return written.to_stored(Code)
+
+
+def _dependencies(job: JobDocument, own_name: str, problems: Problems) -> Dependencies | None:
+    forms = job.dependencies, job.depends_on, job.depends_on_as_one_word
+    given = [each for each in zip((FIELD, *DEPENDENCY_ALIASES), forms, strict=True) if each[1]]
+    if not given:
+        return None
+    field, written = given[0]
+    assert written is not None
+    for other, _ in given[1:]:
+        problems.add(other, f"cannot be combined with {field}", "use only one of them")
+    namespace, _, name = own_name.partition("/")
+    waits = written.to_stored(Dependencies, depends_on=qualified(written.depends_on, namespace))
+    if own_name in waits.depends_on:
+        problems.add(field, f"{name} would wait for itself", "name other jobs")
+    has_condition = waits.wait_for_previous and waits.condition is not Condition.ALL_SUCCESS
+    if (waits.wait_for_repair or waits.every_fire_time or has_condition) and not waits.depends_on:
+        problems.add(f"{field}.depends_on", "is missing", part_fields.DEPENDENCIES_HINT)
+    return waits if waits.depends_on or waits.options else None
+
+
+def _region_config(written: part_fields.RegionConfig, problems: Problems) -> RegionConfig | None:
+    config = written.to_stored(RegionConfig)
+    is_half_a_place = (config.latitude is None) != (config.longitude is None)
+    if is_half_a_place and not problems.is_invalid("region_config.longitude"):
+        reason = "must be set together with longitude"
+        problems.add("region_config.latitude", reason, "set both or neither")
+    if config.routing is Routing.FIXED and not config.regions:
+        hint = "with fixed routing, the job runs in the first region listed"
+        problems.add("region_config.regions", "must not be empty", hint)
+    return config if config != RegionConfig() else None
 
 
 def parse_timing(document: Mapping[str, Any], key: str = "") -> JobSpec:
-    """Validate only the timing fields of a job, and return an otherwise blank spec.
+    """Validate only the timing fields of a job's document, and return an otherwise blank spec.
 
     Args:
-        document: the job's timing fields, from `schedule` to `window_start`.
+        document: a whole document, or only some of its fields.
         key: the job's id, if it has one.
 
     Raises:
         InvalidDocument: the timing is invalid, with one problem for each error.
     """
-    problems: list[Problem] = []
-    reader = Reader(document, "", problems)
-    spec = _timing_spec(reader, key)
-    reader.close()
-    InvalidDocument.raise_if_any(problems)
+    problems = Problems()
+    timing = {name: document[name] for name in _TIMING_FIELDS if name in document}
+    job = problems.read(JobDocument, timing)
+    given = {name: getattr(job, name) for name in job.model_fields_set}
+    spec = structs.replace(
+        BLANK_SPEC, **given | {"schedule": job.schedule, "timezone": job.timezone or "UTC"}
+    )
+    _check_timing(spec, key, problems)
+    problems.raise_if_any()
     return spec
 
 
-def document_timing(document: Mapping[str, Any]) -> JobSpec:
-    """Parse the timing fields of a recorded job document into an otherwise blank spec.
-
-    Raises:
-        InvalidDocument: a timing field is invalid.
-    """
-    problems: list[Problem] = []
-    spec = _timing_spec(Reader(document, "", problems), "")
-    InvalidDocument.raise_if_any(problems)
-    return spec
-
-
-def _timing(reader: Reader, zone: str = "UTC") -> Timing:
-    return Timing(
-        text=reader.text("schedule"),
-        timezone=reader.text("timezone") or zone,
-        dialect=reader.choice("dialect", Dialect, Dialect.DEBIAN),
-        dst=reader.choice("dst", DstPolicy, DstPolicy.DEBIAN),
-        starts_us=reader.moment("starts_at"),
-        ends_us=reader.moment("ends_at"),
-        seed=reader.text("schedule_seed"),
-    )
-
-
-def _timing_spec(
-    reader: Reader, key: str, zone: str = "UTC", *, is_follower: bool = False
-) -> JobSpec:
-    timing, calendar = _timing(reader, zone), _calendar(reader)
-    if is_follower and not timing.text:
-        timing = timing._replace(text=MANUALLY)
-    if calendar and is_reboot(timing.text):
-        reader.add_problem("calendar", "cannot be combined with @reboot", "remove the calendar")
-    on_closed = reader.choice("on_closed", ClosedRule, ClosedRule.SKIP)
-    schedule = _parse_schedule(timing, key, reader)
-    spec = JobSpec(
-        name="-",
-        schedule=timing.text,
-        timezone=timing.timezone,
-        dialect=timing.dialect,
-        dst=timing.dst,
-        starts_us=timing.starts_us,
-        ends_us=timing.ends_us,
-        schedule_seed=timing.seed,
-        calendar=calendar,
-        on_closed=on_closed,
-        window_us=_window(reader, schedule),
-        window_start=reader.choice("window_start", WindowStart, WindowStart.DRAWN),
-    )
-    return with_covers(reader, spec, key, has_times=schedule is not None and not is_follower)
+def _check_timing(
+    spec: JobSpec, key: str, problems: Problems, *, is_follower: bool = False
+) -> None:
+    if not spec.schedule:
+        problems.add("schedule", "is missing", 'e.g. "*/5 * * * *", "@daily" or "@every 90s"')
+        return
+    if spec.calendar and is_reboot(spec.schedule):
+        problems.add("calendar", "cannot be combined with @reboot", "remove the calendar")
+    try:
+        schedule = schedule_of(spec.timing, key)
+    except InvalidDocument as error:
+        problems.found += error.problems
+        return
+    interval_us = shortest_interval(schedule) if spec.window_us else None
+    if interval_us is not None and spec.window_us >= interval_us:
+        reason = f"{format_duration(spec.window_us)} reaches the next fire time"
+        shortest = format_duration(interval_us)
+        hint = f"shorter than {shortest}, the shortest time between two fire times"
+        problems.add("window", reason, hint)
+    if spec.covers and not is_follower:
+        check_one_run_each(spec, spec.covers, key, problems)
 
 
-def _parse_schedule(timing: Timing, key: str, reader: Reader) -> Schedule | None:
-    if timing.text:
-        try:
-            return schedule_of(timing, key)
-        except InvalidDocument as error:
-            reader.problems.extend(error.problems)
-    elif not any(problem.field == "schedule" for problem in reader.problems):
-        reader.add_problem("schedule", "is missing", 'e.g. "*/5 * * * *", "@daily" or "@every 90s"')
-    return None
-
-
-def _calendar(reader: Reader) -> str:
-    name = reader.text("calendar")
-    if name and not CALENDAR_NAME.fullmatch(name):
-        reader.add_problem(
-            "calendar", f"{shown(name)} is not a valid calendar name", "such as de-berlin"
-        )
-        return ""
-    return name
-
-
-def _catch_up(reader: Reader) -> int | None:
-    """Read the maximum age of a missed fire time that is still run; None means no limit."""
-    if reader.take("catch_up_window") in (None, ""):
-        return None
-    return reader.duration("catch_up_window", 0, low=1_000_000, high=limits.CATCH_UP_WINDOW.maximum)
-
-
-def _window(reader: Reader, schedule: Schedule | None) -> int:
-    """Read a job's start window: how long after its fire time it may start.
-
-    It must be shorter than the time between fire times.
-    """
-    window = reader.duration("window", 0, low=0, high=limits.START_WINDOW.maximum)
-    interval = shortest_interval(schedule) if window and schedule else None
-    if interval is not None and window >= interval:
-        reason = f"{format_duration(window)} reaches the next fire time"
-        shorter = (
-            f"shorter than {format_duration(interval)}, the shortest time between two fire times"
-        )
-        reader.add_problem("window", reason, shorter)
-    return window
-
-
-def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
-    value = parent.take("retry_policy")
-    if value is None:
-        return default
-    reader = Reader(value, "retry_policy", parent.problems)
-    initial = reader.duration(
-        "initial_interval", default.initial_interval_us, low=1000, high=limits.CALL_TIMEOUT.maximum
-    )
-    policy = RetryPolicy(
-        max_attempts=reader.number(
-            "max_attempts", default.max_attempts, 1, limits.ATTEMPTS.maximum, int
-        ),
-        initial_interval_us=initial,
-        max_interval_us=reader.duration(
-            "max_interval",
-            max(initial, default.max_interval_us),
-            low=1000,
-            high=limits.CALL_TIMEOUT.maximum,
-        ),
-        multiplier=reader.number("multiplier", default.multiplier, 1.0, MULTIPLIER_MAX, float),
-    )
-    if policy.max_interval_us < policy.initial_interval_us:
-        reader.add_problem(
-            "max_interval", "is shorter than initial_interval", "make it at least as long"
-        )
-    reader.close()
-    return policy
-
-
-# ---- writing ------------------------------------------------------------------------------------
-
-
-def _target_with_expressions(spec: JobSpec) -> Document:
-    """Return a job's target. A credential that is only an expression is not redacted."""
-    from engine.model.credentials.literal_secrets import secret_fields  # few jobs need it
-
-    document = target_document(spec)
-    if webhook := document.get("webhook"):
-        for name in {"url", "headers"}.difference(secret_fields(spec)):
-            written = getattr(spec.webhook, name)
-            # Any other expression could contain a literal secret.
-            if all(
-                is_path(found) for _, text in texts_in(written) for found in expressions_in(text)
-            ):
-                webhook[name] = copy(written)
-    return document
-
-
-def job_document(
-    job: Job, *, next_us: Instant | None = None, last_us: Instant | None = None
-) -> Document:
-    """Return a job for the API: durations as text, times in RFC 3339, secrets as `"***"`."""
-    spec = job.spec
-    return {
-        "id": job.id,
-        "name": spec.name,
-        "namespace": spec.namespace,
-        "description": spec.description,
-        "schedule": spec.schedule,
-        "timezone": spec.timezone,
-        "dialect": str(spec.dialect),
-        "dst": str(spec.dst),
-        "starts_at": rfc3339(spec.starts_us),
-        "ends_at": rfc3339(spec.ends_us),
-        "calendar": spec.calendar,
-        "on_closed": str(spec.on_closed),
-        **({"covers": str(spec.covers)} if spec.covers else {}),
-        **({"follows_upstream": True} if spec.follows_upstream else {}),
-        **({"inherits_covers": True} if spec.inherits_covers and spec.covers else {}),
-        **({"latest_only": True} if spec.latest_only else {}),
-        **({"code": code_document(spec.code)} if spec.code else {}),
-        **({"fresh": True} if spec.fresh else {}),
-        **(_target_with_expressions(spec) if spec.has_expressions else target_document(spec)),
-        "retry_policy": retry_policy_document(spec.retry_policy),
-        "timeout": format_duration(spec.timeout_us),
-        "concurrency": str(spec.concurrency),
-        "guarantee": str(spec.guarantee),
-        "missed_run_policy": str(spec.missed_run_policy),
-        "catch_up_window": None if spec.catch_up_us is None else format_duration(spec.catch_up_us),
-        "tags": dict(spec.tags),
-        "semaphores": [name.removeprefix(f"{spec.namespace}/") for name in spec.semaphores],
-        "on_full": str(spec.on_full),
-        "after_last_run": str(spec.after_last_run),
-        **(
-            {}
-            if spec.anomaly_sensitivity is Sensitivity.NORMAL
-            else {"anomaly_sensitivity": str(spec.anomaly_sensitivity)}
-        ),
-        **({"inputs": [*map(input_document, spec.inputs)]} if spec.inputs else {}),
-        **({"schedule_inputs": spec.schedule_inputs} if spec.schedule_inputs else {}),
-        **({"pause_after_failures": limit} if (limit := spec.pause_after_failures) else {}),
-        **({"success_condition": spec.success_condition} if spec.success_condition else {}),
-        **({"metrics": _metrics_document(spec)} if spec.metrics or spec.goals else {}),
-        **({"as_cron": spec.as_cron} if spec.as_cron or spec.protocol == COMMAND else {}),
-        **({"mail_output": spec.mail_output} if spec.mail_output else {}),
-        **({"schedule_seed": spec.schedule_seed} if spec.schedule_seed else {}),
-        **({"separate_streams": True} if spec.separate_streams else {}),
-        **({"keep_log": True} if spec.keep_log else {}),
-        "dependencies": dependencies_document(spec.dependencies, spec.namespace),
-        "region_config": region_config_document(spec.region_config),
-        "window": format_duration(spec.window_us),
-        "window_start": str(spec.window_start),
-        "enabled": job.enabled,
-        "version": job.version,
-        "created_at": rfc3339(job.created_at),
-        "updated_at": rfc3339(job.updated_at),
-        "updated_by": job.updated_by,
-        "next_run": rfc3339(next_us),
-        "last_run": rfc3339(last_us),
-    }
+@cache
+def default_document() -> Document:
+    """Return the editable fields of a job that sends a request and sets nothing else. Copy it."""
+    spec, enabled = parse_job({"name": "any", "schedule": "@daily", "url": "http://any"})
+    document = job_document(unsaved_job(spec, enabled=enabled))
+    return {name: value for name, value in document.items() if name not in READ_ONLY}
 
 
 def timeout_us_max(target: Target | None) -> int:

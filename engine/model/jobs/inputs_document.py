@@ -1,11 +1,10 @@
-"""Reads a job's declared inputs, and checks values against them."""
+"""Converts a job's declared inputs, and checks values against them."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from datetime import date
-from itertools import combinations
+from itertools import combinations, islice
 from typing import Any, Final
 
 import msgspec
@@ -19,13 +18,15 @@ from engine.model.expressions.expression import check, expressions_in
 from engine.model.jobs.declared_inputs import (
     Input,
     InputType,
-    declarations_in,
-    looks_like_declaration,
 )
+from engine.model.jobs.fields import JobDocument
 from engine.model.jobs.job import JobSpec
+from engine.model.jobs.part_fields import DeclaredInput
 from engine.model.runs.masking import paths_below, redacted_value
 from engine.model.runs.sensitive_paths import sensitive_paths
-from engine.model.validation.reader import Reader, one_of, shown
+from engine.model.validation.checked import PROBLEMS_MAX
+from engine.model.validation.document_model import Problems
+from engine.model.validation.hints import one_of, shown
 from engine.model.validation.texts import map_texts, texts_in
 from engine.model.workflows.step_output import depth_of
 from engine.timing.parse import MANUALLY, schedule_of
@@ -34,8 +35,6 @@ from engine.timing.union import expressions_of
 COMPARED_FIRES_MAX: Final = 400
 """How many fire times of each schedule are checked for coinciding with another schedule."""
 
-_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
-_EXAMPLE: Final = "write a list, such as [{name: day, type: date}]"
 _TYPES: Final[dict[InputType, tuple[Any, str]]] = {
     InputType.STRING: (str, "put it in quotes"),
     InputType.INTEGER: (int, "such as 42"),
@@ -108,97 +107,73 @@ def _written_values(spec: JobSpec) -> dict[str, dict[str, Any]]:
     }
 
 
-def with_declared_inputs(reader: Reader, spec: JobSpec) -> JobSpec:
+def with_declared_inputs(spec: JobSpec, job: JobDocument, problems: Problems) -> JobSpec:
     """Return a spec with the `inputs` and `schedule_inputs` of its document."""
-    spec = structs.replace(spec, inputs=_read_inputs(reader))
+    inputs = (_input(each, f"inputs[{index}]", problems) for index, each in enumerate(job.inputs))
+    spec = structs.replace(spec, inputs=tuple(inputs))
+    if problems.is_invalid("inputs"):  # every value for them would be reported too
+        return spec
     if spec.inputs and (spec.runs_elsewhere or spec.report):
-        reader.add_problem("inputs", "a heartbeat or a report cannot use inputs", "remove them")
+        problems.add("inputs", "a heartbeat or a report cannot use inputs", "remove them")
     if spec.inputs and spec.inputs != spec.declared_inputs:
-        reader.add_problem("inputs", "are also declared in dispatch.workflow", "use only one place")
+        problems.add("inputs", "are also declared in dispatch.workflow", "use only one place")
     names = [declared.name for declared in spec.declared_inputs]
     for name in sorted({name for name in names if names.count(name) > 1}):
-        reader.add_problem("inputs", f"{name} is declared twice", "remove one declaration")
-    spec = structs.replace(spec, schedule_inputs=_read_schedule_inputs(reader, spec))
-    if not reader.problems:
-        _check_schedules(reader, spec)
-        _check_literal_secrets(reader, spec)
+        problems.add("inputs", f"{name} is declared twice", "remove one declaration")
+    schedule_inputs = {
+        schedule: _schedule_values(spec, schedule, values, problems)
+        for schedule, values in job.schedule_inputs.items()
+    }
+    spec = structs.replace(spec, schedule_inputs=schedule_inputs)
+    if not problems.found:
+        _check_schedules(spec, problems)
+        _check_literal_secrets(spec, problems)
     return spec
 
 
-def _read_inputs(reader: Reader) -> tuple[Input, ...]:
-    written = reader.take("inputs") or []
-    if isinstance(written, Mapping):  # the short form, which has only defaults
-        if any(map(looks_like_declaration, written.values())):
-            reader.add_problem("inputs", "types can only be declared in a list", _EXAMPLE)
-        written = declarations_in({"inputs": written})
-    if not isinstance(written, list) or len(written) > limits.INPUTS.maximum:
-        reader.add_problem("inputs", f"is not a list of at most {limits.INPUTS.amount}", _EXAMPLE)
-        return ()
-    return tuple(
-        _read_input(Reader(entry, f"inputs[{index}]", reader.problems))
-        for index, entry in enumerate(written)
-    )
-
-
-def _read_input(reader: Reader) -> Input:
-    default, choices = reader.take("default"), reader.take("choices") or []
-    declared = Input(
-        name=reader.text("name"),
-        type=reader.choice("type", InputType, InputType.ANY),
-        default=default if "default" in reader.document else UNSET,
-        description=reader.text("description"),
-        sensitive=None if reader.take("sensitive") is None else reader.flag("sensitive", False),
-    )
-    reader.close()
-    if not _NAME.fullmatch(declared.name):
-        reader.add_problem("name", f"{shown(declared.name)} is not a name", "letters, digits and _")
-    if not isinstance(choices, list):
-        reader.add_problem("choices", f"{shown(choices)} is not a list", "such as [staging, prod]")
+def _input(written: DeclaredInput, path: str, problems: Problems) -> Input:
+    if not written.name:
+        problems.add(f"{path}.name", "is missing", "letters, digits and _")
+    default = written.default if "default" in written.model_fields_set else UNSET
+    declared = written.to_stored(Input, default=default, choices=())
+    choices = (_value(declared, choice, f"{path}.choices", problems) for choice in written.choices)
+    declared = structs.replace(declared, choices=tuple(choices))
+    if written.default is None:
         return declared
-    choices = tuple(_read_value(reader, "choices", declared, choice) for choice in choices)
-    declared = structs.replace(declared, choices=choices)
-    if default is None:
-        return declared
-    return structs.replace(declared, default=_read_value(reader, "default", declared, default))
+    return structs.replace(declared, default=_value(declared, default, f"{path}.default", problems))
 
 
-def _read_value(reader: Reader, key: str, declared: Input, value: Any) -> Any:
+def _value(declared: Input, value: Any, field: str, problems: Problems) -> Any:
     """Check a value in a job's document. The type of an expression is checked in each run."""
     expressions = [found for _, text in texts_in(value) for found in expressions_in(text)]
     try:
         for expression in expressions:
             check(expression)
-        return value if expressions else typed_value(declared, value, reader.path_of(key))
+        return value if expressions else typed_value(declared, value, field)
     except ExpressionError as error:
-        reader.add_problem(key, str(error))
+        problems.add(field, str(error))
     except InvalidDocument as error:
-        reader.problems += error.problems
+        problems.found += error.problems
     return value
 
 
-def _read_schedule_inputs(parent: Reader, spec: JobSpec) -> dict[str, dict[str, Any]]:
-    schedules = Reader(parent.take("schedule_inputs") or {}, "schedule_inputs", parent.problems)
-    known, values = expressions_of(spec.schedule), {}
-    for schedule, written in schedules.document.items():
-        if schedule not in known:
-            reason = "is not one of the job's schedules"
-            schedules.add_problem(schedule, reason, one_of(schedule, known))
-        reader = Reader(written, schedules.path_of(schedule), parent.problems)
-        values[schedule] = _read_values(reader, spec.declared_inputs)
-    return values
-
-
-def _read_values(reader: Reader, inputs: Sequence[Input]) -> dict[str, Any]:
-    written = [(declared, reader.take(declared.name)) for declared in inputs]
-    reader.close()
+def _schedule_values(
+    spec: JobSpec, schedule: str, values: Mapping[str, Any], problems: Problems
+) -> dict[str, Any]:
+    path, schedules = f"schedule_inputs.{schedule}", expressions_of(spec.schedule)
+    if schedule not in schedules:
+        problems.add(path, "is not one of the job's schedules", one_of(schedule, schedules))
+    inputs = {declared.name: declared for declared in spec.declared_inputs}
+    for name in islice((name for name in values if name not in inputs), PROBLEMS_MAX):
+        problems.add(f"{path}.{name}", "is not a known field", one_of(name, sorted(inputs)))
     return {
-        declared.name: _read_value(reader, declared.name, declared, value)
-        for declared, value in written
-        if declared.name in reader.document
+        name: _value(declared, values[name], f"{path}.{name}", problems)
+        for name, declared in inputs.items()
+        if name in values
     }
 
 
-def _check_literal_secrets(reader: Reader, spec: JobSpec) -> None:
+def _check_literal_secrets(spec: JobSpec, problems: Problems) -> None:
     """Check that a job's definition, which its readers see, has no value of a sensitive input."""
     paths = sensitive_paths(spec)
     for index, declared in enumerate(spec.inputs):
@@ -213,23 +188,23 @@ def _check_literal_secrets(reader: Reader, spec: JobSpec) -> None:
         if parts and any(redacted_value(value, parts) != value for value in literal):
             reason = f"{declared.name} is sensitive, so the job cannot contain a value for it"
             hint = "write ${secret:NAME} in the request instead, or set sensitive: false"
-            reader.add_problem(f"inputs[{index}]", reason, hint)
+            problems.add(f"inputs[{index}]", reason, hint)
 
 
-def _check_schedules(reader: Reader, spec: JobSpec) -> None:
+def _check_schedules(spec: JobSpec, problems: Problems) -> None:
     """Check that each fire time has exactly one value for each input."""
     required = {declared.name for declared in spec.inputs if declared.default is UNSET}
     for schedule in expressions_of(spec.schedule):
         missing = sorted(required.difference(spec.schedule_inputs.get(schedule, ())))
         if missing and schedule.lower() != MANUALLY:
             reason = f"the schedule {schedule} has no value for {', '.join(missing)}"
-            reader.add_problem("inputs", reason, "add a default, or a value in schedule_inputs")
+            problems.add("inputs", reason, "add a default, or a value in schedule_inputs")
     for first, second in combinations(spec.schedule_inputs, 2):
         differ = spec.schedule_inputs[first] != spec.schedule_inputs[second]
         if differ and _coincide(spec, first, second):
             reason = f"{first} and {second} have a fire time in common, which is a single run"
             hint = "give them different times, or make one set of values the defaults"
-            reader.add_problem("schedule_inputs", reason, hint)
+            problems.add("schedule_inputs", reason, hint)
 
 
 def _coincide(spec: JobSpec, *texts: str) -> bool:

@@ -7,12 +7,16 @@ references.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
-from engine.model.jobs.dependencies import read_dependencies, sort_by_dependencies
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD, sort_by_dependencies
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.part_fields import Dependencies
 from engine.model.resource import Resource
-from engine.model.validation.reader import Reader
+from engine.model.validation.document_model import Problems
+from engine.model.validation.names import qualified
 from engine.model.workflows.workflow import jobs_run_by
 
 _STEP_TYPES: Final = ("job", "sub_workflow")
@@ -51,13 +55,20 @@ def creation_order(documents: Sequence[Mapping[str, Any]]) -> list[int]:
     uses: dict[str, frozenset[str]] = {}
     for index, document in enumerate(documents):
         namespace, name = str(document.get("namespace") or "default"), str(document.get("name"))
-        waits = read_dependencies(Reader(document, "", []), namespace, name)
         workflow = _mapping(_mapping(document.get("dispatch")).get("workflow")) or document
-        used = _step_references(workflow, namespace).union(waits.depends_on if waits else ())
+        used = _step_references(workflow, namespace).union(_upstream_names(document, namespace))
         full_name = f"{namespace}/{name}"
         indexes.setdefault(full_name, []).append(index)
         uses[full_name] = used - {full_name}
     return [index for name in sort_by_dependencies(uses)[0] for index in indexes[name]]
+
+
+def _upstream_names(document: Mapping[str, Any], namespace: str) -> tuple[str, ...]:
+    for name in (FIELD, *DEPENDENCY_ALIASES):
+        if written := document.get(name):
+            with suppress(InvalidDocument):  # it is reported when the job is read
+                return qualified(Problems().read(Dependencies, written).depends_on, namespace)
+    return ()
 
 
 def _step_references(workflow: Mapping[str, Any], namespace: str) -> frozenset[str]:

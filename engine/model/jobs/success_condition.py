@@ -17,7 +17,8 @@ from engine.model.expressions.expression import Work, check, evaluate, reference
 from engine.model.jobs.job import HEARTBEAT, WORKFLOW, JobSpec
 from engine.model.runs.execution import WholeResponse
 from engine.model.runs.report import NO_REPORT, AttemptReport
-from engine.model.validation.reader import Reader, one_of
+from engine.model.validation.document_model import Problems
+from engine.model.validation.hints import one_of
 from engine.model.workflows.step_output import output_text, typed_output
 
 FIELD: Final = "success_condition"
@@ -40,31 +41,31 @@ def has_response(protocol: str) -> bool:
     return protocol not in _WITHOUT_RESPONSE
 
 
-def check_condition(spec: JobSpec, reader: Reader) -> None:
-    """Report the problems of a job's success condition to the reader of its document."""
-    check_has_response(spec, FIELD, reader)
-    check_expression(spec.success_condition, _NAMES, FIELD, reader, "response.json.ok")
+def check_condition(spec: JobSpec, problems: Problems) -> None:
+    """Report the problems of a job's success condition."""
+    check_has_response(spec, FIELD, problems)
+    check_expression(spec.success_condition, _NAMES, FIELD, problems, "response.json.ok")
 
 
-def check_has_response(spec: JobSpec, field: str, reader: Reader) -> None:
+def check_has_response(spec: JobSpec, field: str, problems: Problems) -> None:
     """Report a field that reads the response of a job that gets none."""
     if not has_response(spec.protocol):
         hint = "set it on a step" if spec.is_workflow else "remove it"
-        reader.add_problem(field, f"a {spec.protocol} job has no response to check", hint)
+        problems.add(field, f"a {spec.protocol} job has no response to check", hint)
     if spec.target and spec.protocol == "nats" and spec.target.options.get("delivery") != "request":
-        reader.add_problem(field, "a published message has no response", "set delivery to request")
+        problems.add(field, "a published message has no response", "set delivery to request")
 
 
 def check_expression(
-    text: str, names: tuple[str, ...], field: str, reader: Reader, example: str
+    text: str, names: tuple[str, ...], field: str, problems: Problems, example: str
 ) -> None:
     """Report the problems of an expression over a response."""
     try:
         check(text, names)
     except ExpressionError as error:
-        reader.add_problem(field, str(error), f"a CEL expression, such as {example}")
+        problems.add(field, str(error), f"a CEL expression, such as {example}")
     for name in sorted(_used_fields(text).difference(_RESPONSE_FIELDS)):
-        reader.add_problem(field, f"a response has no {name}", one_of(name, _RESPONSE_FIELDS))
+        problems.add(field, f"a response has no {name}", one_of(name, _RESPONSE_FIELDS))
 
 
 def condition_error(

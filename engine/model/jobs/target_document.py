@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from itertools import islice
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from engine.core import limits
-from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.model.credentials.redaction import (
     HIDDEN,
@@ -20,12 +19,12 @@ from engine.model.credentials.redaction import (
     revealed_url,
 )
 from engine.model.credentials.references import REFERENCE, SECRETS
-from engine.model.jobs.cloudevent import validate_event_attributes
+from engine.model.jobs import target_fields as fields
+from engine.model.jobs.fields import JobDocument
 from engine.model.jobs.hidden_commands import restored_target, without_passwords
 from engine.model.jobs.job import (
     COMMAND,
     HEARTBEAT,
-    PREVIOUS_PERIODS,
     Acceptance,
     Document,
     Job,
@@ -36,29 +35,21 @@ from engine.model.jobs.job import (
     WebhookAuth,
 )
 from engine.model.jobs.webhook_options import (
+    SIGNATURE_HEADERS,
     SUCCESS_CODES,
     connection_path_problem,
-    read_codes,
-    read_connection,
-    read_signing_keys,
     status_codes_document,
 )
-from engine.model.targets import PROTOCOLS, options_document, read_options
-from engine.model.validation.reader import Reader, match_spelling, one_of, shown
+from engine.model.targets import options_document, read_options
+from engine.model.validation.checked import PROBLEMS_MAX
+from engine.model.validation.document_model import Problems
+from engine.model.validation.field_types import check_pairs_size
+from engine.model.validation.hints import one_of, shown
 from engine.model.validation.urls import sendable_url
 
-REPORT_FORMATS: Final = ("pdf", "xlsx", "html", "csv")
 _RESOURCE: Final = re.compile(r"[\w.-]+/[\w.-]+", re.ASCII)
-TYPES: Final = ("http", "report", *PROTOCOLS)
-"""The protocols that a job can name."""
-SPAN_US_MIN: Final = 3600 * SECOND_US
-SPAN_US_MAX: Final = 366 * 86_400 * SECOND_US
-TAGS_BYTES_MAX: Final = 1000
-SLO_MIN, SLO_MAX = 0.5, 0.99999
-METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE", "HEAD")
-AUTH_TYPES = ("basic", "bearer", "api_key")
+_NO_WEBHOOK: Final = Webhook(url="")
 EXECUTION_ID_PLACEHOLDER = "{execution_id}"
-_TOKEN = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+\Z")
 _SPACE_OR_CONTROL = re.compile(r"[\x00-\x20\x7f]")
 _EXPRESSION = re.compile(r"\$\{\{.*?\}\}")
 _WRITE_SECRET_HINT: Final = "write the secret itself"
@@ -69,55 +60,58 @@ JobAction = tuple[Webhook, ReportOrder | None, Target | None]
 
 
 def read_target(
-    reader: Reader,
+    job: JobDocument,
+    problems: Problems,
     stored: Job | None,
-    report_kinds: Sequence[str] = (),
-    namespace: str = "default",
+    report_kinds: Sequence[str],
+    namespace: str,
 ) -> JobAction:
-    """Read a job's target from `webhook` or `dispatch: {type: NAME, NAME: {...}}`.
+    """Convert a job's `webhook` or `dispatch: {type: NAME, NAME: {...}}`.
 
-    Problems are added to the reader. If there are any, the result is meaningless.
+    If there are any problems, the result is meaningless.
     """
-    webhook, dispatch = reader.take("webhook"), reader.take("dispatch")
-    nothing = Webhook(url="")
-    empty = nothing, None, None
-    if webhook is not None and dispatch is not None:
-        reader.add_problem(
-            "dispatch",
-            "cannot be combined with webhook",
-            "a job has one target; remove one of the two",
+    dispatch = job.dispatch
+    if job.webhook and dispatch:
+        hint = "a job has one target; remove one of the two"
+        problems.add("dispatch", "cannot be combined with webhook", hint)
+    elif job.webhook:
+        return _webhook(job.webhook, "webhook", problems, stored, namespace), None, None
+    elif dispatch and dispatch.type:
+        return _dispatched(dispatch, problems, stored, report_kinds, namespace)
+    elif dispatch:
+        problems.add("dispatch.type", "is missing", one_of("", fields.TYPES))
+    elif not problems.is_invalid("dispatch"):
+        hint = "add url: https://example.org/run, or command: ./run.sh"
+        problems.add("webhook", "is missing", hint)
+    return _NO_WEBHOOK, None, None
+
+
+def _dispatched(
+    dispatch: fields.Dispatch,
+    problems: Problems,
+    stored: Job | None,
+    report_kinds: Sequence[str],
+    namespace: str,
+) -> JobAction:
+    kind, path = dispatch.type, f"dispatch.{dispatch.type}"
+    sections = {name: value for name, value in dispatch if name != "type" and value is not None}
+    for name in islice(sections.keys() - {kind}, PROBLEMS_MAX):
+        problems.add(f"dispatch.{name}", "is not a known field", one_of(name, (kind, "type")))
+    if kind == "http":
+        webhook = _webhook(
+            dispatch.http or fields.Webhook.blank(), path, problems, stored, namespace
         )
-        return empty
-    if webhook is not None:
-        part = Reader(webhook, "webhook", reader.problems)
-        return _webhook(part, stored, namespace), None, None
-    if dispatch is None:
-        reader.add_problem(
-            "webhook", "is missing", "add url: https://example.org/run, or command: ./run.sh"
-        )
-        return empty
-    inner = Reader(dispatch, "dispatch", reader.problems)
-    kind = match_spelling(inner.text("type"), TYPES)
-    if kind not in TYPES:
-        inner.add_problem(
-            "type",
-            f"{shown(kind)} is not a protocol that this version supports",
-            one_of(kind, TYPES),
-        )
-        return empty
-    written = inner.take(kind)
-    inner.close()
+        return webhook, None, None
+    if kind == "report":
+        report = _report(dispatch.report or fields.ReportToWrite.blank(), problems, report_kinds)
+        return _NO_WEBHOOK, report, None
+    written = sections.get(kind)
     if kind == HEARTBEAT:
         written = _with_stored_key(written, stored)
-    if kind in PROTOCOLS:
-        target = read_options(kind, written, f"dispatch.{kind}", reader.problems)
-        if target and stored:
-            target = restored_target(target, stored.spec.target)
-        return nothing, None, target
-    part = Reader(written, f"dispatch.{kind}", reader.problems)
-    if kind == "report":
-        return nothing, _report(part, report_kinds), None
-    return _webhook(part, stored, namespace), None, None
+    target = read_options(kind, written, path, problems.found)
+    if target and stored:
+        target = restored_target(target, stored.spec.target)
+    return _NO_WEBHOOK, None, target
 
 
 def _with_stored_key(options: Any, stored: Job | None) -> Any:
@@ -143,131 +137,77 @@ def heartbeat_with_key(spec: JobSpec) -> Document:
     return {"dispatch": {"type": HEARTBEAT, HEARTBEAT: options_document(spec.target)}}
 
 
-def _report(reader: Reader, kinds: Sequence[str]) -> ReportOrder:
-    kind = reader.text("kind", most=257)
+def _report(report: fields.ReportToWrite, problems: Problems, kinds: Sequence[str]) -> ReportOrder:
+    kind = report.kind
     if not kind or (kinds and kind not in kinds and not _RESOURCE.fullmatch(kind)):
         reason = f"{shown(kind)} is not a report" if kind else "is missing"
-        reader.add_problem("kind", reason, f"{one_of(kind, kinds)}, or namespace/name")
-    built_in = ReportOrder(kind=kind)
-    tags = reader.strings("tags")
-    if sum(len(f"{name}{text}".encode()) for name, text in tags.items()) > TAGS_BYTES_MAX:
-        reader.add_problem(
-            "tags", f"are longer than {TAGS_BYTES_MAX} bytes", "filter by fewer tags"
-        )
-    span, span_us, period = str(reader.take("span")), built_in.span_us, ""
-    if span in PREVIOUS_PERIODS:
-        period = span
-    elif span.startswith(("previous", "last")):
-        reader.add_problem("span", f"{shown(span)} is not a period", one_of(span, PREVIOUS_PERIODS))
+        problems.add("dispatch.report.kind", reason, f"{one_of(kind, kinds)}, or namespace/name")
+    if isinstance(report.span, str):
+        order = report.to_stored(ReportOrder, period=report.span)
     else:
-        span_us = reader.duration("span", span_us, low=SPAN_US_MIN, high=SPAN_US_MAX)
-    order = ReportOrder(
-        kind=kind,
-        span_us=span_us,
-        period=period,
-        namespace=reader.text("namespace", most=128),
-        job=reader.text("job", most=300),
-        tags=tags,
-        slo=reader.number("slo", built_in.slo, SLO_MIN, SLO_MAX, float),
-        channel=reader.text("channel", most=128),
-        format=match_spelling(reader.text("format") or built_in.format, REPORT_FORMATS),
-        only_if_rows=reader.flag("only_if_rows", False),
-    )
-    if order.format not in REPORT_FORMATS:
-        reason = f"{shown(order.format)} is not a format"
-        reader.add_problem("format", reason, one_of(order.format, REPORT_FORMATS))
+        order = report.to_stored(ReportOrder, span_us=report.span)
     if "/" in order.channel or (not order.channel and _delivery(order)):
         hint = "the name of a channel in the job's namespace or in default"
-        reader.add_problem("channel", "is missing, or has a namespace", hint)
-    reader.close()
+        problems.add("dispatch.report.channel", "is missing, or has a namespace", hint)
     return order
 
 
-def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
-    connection = read_connection(reader, namespace)
-    url, hint = reader.text("url"), "an absolute URL, e.g. https://example.org/run"
-    if connection:
+def _webhook(
+    webhook: fields.Webhook, path: str, problems: Problems, stored: Job | None, namespace: str
+) -> Webhook:
+    before = stored.spec.webhook if stored else _NO_WEBHOOK
+    url, hint = webhook.url, "an absolute URL, e.g. https://example.org/run"
+    if connection := webhook.connection:
+        connection = connection if "/" in connection else f"{namespace}/{connection}"
         # Accept the form in which runs display the URL, since users may copy it back.
         url, hint = url.removeprefix(f"http:{connection}"), "a path there, e.g. /run"
     reason = "" if REFERENCE.fullmatch(url) and not connection else _url_problem(url, connection)
-    if reason and not any(p.field == reader.path_of("url") for p in reader.problems):
-        reader.add_problem("url", reason, hint)
-    method = match_spelling(reader.text("method") or "GET", METHODS)
-    if method not in METHODS:
-        reader.add_problem("method", f"{shown(method)} is not a method", one_of(method, [*METHODS]))
-
-    def header(name: str, value: str) -> None:
-        if not _TOKEN.match(name):
-            reader.add_problem(f"headers.{name}", "is not a header name", "letters, digits and -")
-        if "\r" in value or "\n" in value or "\x00" in value:
-            reader.add_problem(
-                f"headers.{name}", "holds a line break", "a header must be a single line"
-            )
-
-    status_url = _status_url(reader, connection)
-    stored_webhook = stored.spec.webhook if stored else Webhook(url="")
+    if reason:
+        problems.add(f"{path}.url", reason, hint)
+    if webhook.status_url:
+        _check_status_url(webhook.status_url, connection, f"{path}.status_url", problems)
     retained = _RetainedSecrets(
-        stored_webhook, connection, stored_webhook.url if reason else url, status_url
+        before, connection, before.url if reason else url, webhook.status_url
     )
     url, missing = revealed_url(url, retained.webhook.url)
     for part in missing:
-        reader.add_problem(
-            "url", f"has a redacted {part}, and {retained.why_not}", "write the actual value"
-        )
-    written = reader.strings("headers", header, stored=stored_webhook.headers)
-    headers, missing = revealed_headers(written, retained.webhook.headers)
-    for name in missing:
-        reader.add_problem(
-            f"headers.{name}", f"is hidden, and {retained.why_not}", _WRITE_SECRET_HINT
-        )
-    webhook = Webhook(
+        reason = f"has a redacted {part}, and {retained.why_not}"
+        problems.add(f"{path}.url", reason, "write the actual value")
+    # An equivalent list keeps its stored form, so that it is no edit.
+    success_codes = webhook.success_codes or SUCCESS_CODES
+    if status_codes_document(before.success_codes) == status_codes_document(success_codes):
+        success_codes = before.success_codes if stored else success_codes
+    return webhook.to_stored(
+        Webhook,
         url=url,
-        method=method,
-        headers=headers,
-        body=reader.text("body", most=limits.PAYLOAD.maximum),
-        auth=_auth(reader, retained),
-        success_codes=_success_codes(reader, stored),
-        status_url=status_url,
-        cloudevent=_cloudevent(reader),
         connection=connection,
-        retry_codes=tuple(status_codes_document(read_codes(reader, "retry_codes", ()), ())),
-        follow_redirects=_optional_flag(reader, "follow_redirects"),
-        signing_keys=read_signing_keys(reader, headers),
-        accepted=_accepted(reader),
-        whole_response=_optional_flag(reader, "whole_response"),
+        headers=_headers(webhook, f"{path}.headers", problems, before, retained),
+        auth=webhook.auth and _auth(webhook.auth, f"{path}.auth", problems, retained),
+        success_codes=success_codes,
+        retry_codes=tuple(status_codes_document(webhook.retry_codes, ())),
+        accepted=webhook.accepted and webhook.accepted.to_stored(Acceptance),
     )
-    reader.close()
-    return webhook
 
 
-def _cloudevent(reader: Reader) -> dict[str, str] | None:
-    written = reader.strings("cloudevent")
-    try:
-        return validate_event_attributes(written) or None
-    except ValueError as error:
-        reader.add_problem("cloudevent", str(error), "e.g. {type: com.example.backup}")
-        return None
-
-
-def _optional_flag(reader: Reader, key: str) -> bool | None:
-    """Read an optional boolean field; return None if it is absent."""
-    return None if reader.take(key) is None else reader.flag(key, False)
-
-
-def _accepted(parent: Reader) -> Acceptance | None:
-    """Read a webhook's `accepted` field, which makes a 202 response mean "still working"."""
-    value = parent.take("accepted")
-    if value is None:
-        return None
-    reader, usual = Reader(value, parent.path_of("accepted"), parent.problems), Acceptance()
-    acceptance = Acceptance(
-        timeout_us=reader.duration(
-            "timeout", usual.timeout_us, low=SECOND_US, high=limits.LONG_WAIT.maximum
-        ),
-        silence_us=reader.duration("silence", 0, low=0, high=limits.LONG_WAIT.maximum),
-    )
-    reader.close()
-    return acceptance
+def _headers(
+    webhook: fields.Webhook,
+    path: str,
+    problems: Problems,
+    before: Webhook,
+    retained: _RetainedSecrets,
+) -> dict[str, str]:
+    if not webhook.headers:
+        return {}
+    with problems.collected(path):
+        check_pairs_size(webhook.headers, before.headers)
+    headers, missing = revealed_headers(webhook.headers, retained.webhook.headers)
+    for name in missing:
+        problems.add(f"{path}.{name}", f"is hidden, and {retained.why_not}", _WRITE_SECRET_HINT)
+    for name in headers:
+        if webhook.signing_keys and name.lower() in SIGNATURE_HEADERS:
+            reason = "is set automatically when the request is signed"
+            problems.add(f"{path}.{name}", reason, "leave it out")
+    return headers
 
 
 class _RetainedSecrets:
@@ -306,10 +246,7 @@ def _endpoint(url: str) -> str:
     return f"{parts.scheme}://{parts.hostname}:{port}" if parts.hostname else ""
 
 
-def _status_url(reader: Reader, connection: str) -> str:
-    url = reader.text("status_url")
-    if not url:
-        return ""
+def _check_status_url(url: str, connection: str, field: str, problems: Problems) -> None:
     hint = "a path such as /runs/{execution_id}, or an absolute URL"
     reason = _url_problem(f"http://host{url}" if url.startswith("/") else url)
     if connection:
@@ -325,8 +262,7 @@ def _status_url(reader: Reader, connection: str) -> str:
             "send it in a header instead; the job's headers are also sent to this URL",
         )
     if reason:
-        reader.add_problem("status_url", reason, hint)
-    return url
+        problems.add(field, reason, hint)
 
 
 def _url_problem(url: str, connection: str = "") -> str:
@@ -353,47 +289,23 @@ def _url_problem(url: str, connection: str = "") -> str:
     return ""
 
 
-def _success_codes(reader: Reader, stored: Job | None) -> tuple[int | str, ...]:
-    """Read `success_codes`, keeping the stored form if equivalent so that it is no edit."""
-    codes = read_codes(reader, "success_codes", SUCCESS_CODES)
-    stored_codes = stored.spec.webhook.success_codes if stored else codes
-    return (
-        stored_codes
-        if status_codes_document(stored_codes) == status_codes_document(codes)
-        else codes
-    )
-
-
-def _auth(parent: Reader, retained: _RetainedSecrets) -> WebhookAuth | None:
-    value, stored = parent.take("auth"), retained.webhook.auth
-    if value is None:
-        return None
-    reader = Reader(value, parent.path_of("auth"), parent.problems)
-    kind = match_spelling(reader.text("type"), AUTH_TYPES)
-    if kind not in AUTH_TYPES:
-        reader.add_problem("type", f"{shown(kind)} is unknown", one_of(kind, [*AUTH_TYPES]))
-    secrets = {}
+def _auth(
+    written: fields.WebhookAuth, path: str, problems: Problems, retained: _RetainedSecrets
+) -> WebhookAuth:
+    if written.type is None:
+        problems.add(f"{path}.type", "is missing", one_of("", fields.AUTH_TYPES))
+    restored = {}
     for key in SECRETS:
-        secret = reader.text(key, most=limits.SECRET.maximum)
-        if secret == HIDDEN:
-            secret = (getattr(stored, key) if stored else "") or HIDDEN
-            if secret == HIDDEN:
-                reader.add_problem(key, f"is hidden, and {retained.why_not}", _WRITE_SECRET_HINT)
-        if "\r" in secret or "\n" in secret:
-            reader.add_problem(key, "holds a line break", "a secret must be a single line")
-        secrets[key] = secret
-    needed = {"basic": "username", "bearer": "token", "api_key": "api_key"}.get(kind)
-    auth = WebhookAuth(
-        type=kind,
-        username=reader.text("username"),
-        header=reader.text("header", "X-API-Key") or "X-API-Key",
-        **secrets,
-    )
+        if getattr(written, key) == HIDDEN:
+            restored[key] = getattr(retained.webhook.auth, key, "") or HIDDEN
+            if restored[key] == HIDDEN:
+                reason = f"is hidden, and {retained.why_not}"
+                problems.add(f"{path}.{key}", reason, _WRITE_SECRET_HINT)
+    auth = written.to_stored(WebhookAuth, **restored)
+    needed = {"basic": "username", "bearer": "token", "api_key": "api_key"}.get(auth.type)
     if needed and not getattr(auth, needed):
-        reader.add_problem(needed, f"is missing for {kind}", "provide it, or choose another type")
-    if not _TOKEN.match(auth.header):
-        reader.add_problem("header", "is not a header name", "e.g. X-API-Key")
-    reader.close()
+        hint = "provide it, or choose another type"
+        problems.add(f"{path}.{needed}", f"is missing for {auth.type}", hint)
     return auth
 
 
@@ -423,11 +335,9 @@ def report_document(order: ReportOrder) -> Document:
 def _delivery(order: ReportOrder) -> Document:
     """Return the fields that say how a report is sent, without their defaults."""
     usual = ReportOrder(kind="")
-    fields = ("channel", "format", "only_if_rows")
+    names = ("channel", "format", "only_if_rows")
     return {
-        name: getattr(order, name)
-        for name in fields
-        if getattr(order, name) != getattr(usual, name)
+        name: getattr(order, name) for name in names if getattr(order, name) != getattr(usual, name)
     }
 
 

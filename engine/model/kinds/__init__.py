@@ -21,7 +21,7 @@ from engine.model.jobs.job import Document
 from engine.model.references import Effect, keys_with_effect
 from engine.model.resource import Resource, document_of, key_of
 from engine.model.validation.checked import Checked, problems_of
-from engine.model.validation.reader import shown
+from engine.model.validation.hints import shown
 
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 READ_ONLY: Final = (

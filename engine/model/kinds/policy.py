@@ -17,7 +17,7 @@ from engine.model.expressions.pattern import pattern
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.kinds.rule import minute_of
 from engine.model.validation.checked import Checked, Description, TimeZone
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 JOB: Final = "job"
 EXECUTION: Final = "execution"

@@ -3,17 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
-from engine.core import limits
+from pydantic import Field
+
 from engine.core.clock import rfc3339
-from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
+from engine.core.value import Value
 from engine.model.jobs.job import Document
 from engine.model.runs.backfill import Backfill
-from engine.model.validation.reader import Reader
+from engine.model.validation.document_model import (
+    DocumentModel,
+    Problems,
+)
+from engine.model.validation.field_types import (
+    MOMENT,
+    Choice,
+    IfGiven,
+    Moment,
+    Note,
+    whole_number,
+)
 
 PARALLEL_MAX: Final = 100
 
@@ -31,9 +42,23 @@ class Which(StrEnum):
     UNDONE = "undone"
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class BackfillRequest:
-    """A request to backfill since_us (inclusive) to until_us (exclusive), in microseconds UTC."""
+class BackfillRequest(DocumentModel):
+    """A request to run a job for past fire times, computed from its current schedule."""
+
+    REQUIRED = ("from",)
+
+    since_us: IfGiven[Annotated[Instant, MOMENT]] = Field(None, alias="from")
+    """Start of the period (RFC 3339)."""
+    until_us: Moment = Field(None, alias="until")
+    """End of the period (RFC 3339, exclusive). Defaults to now."""
+    which: Choice[Which] = Which.UNDONE
+    parallel: Annotated[int, whole_number(1, PARALLEL_MAX)] = 1
+    """Number of runs at the same time. Must be 1 unless the job allows overlapping runs."""
+    note: Note = ""
+
+
+class BackfillOrder(Value, frozen=True, kw_only=True):
+    """A valid request, from `since_us` up to but not including `until_us`."""
 
     since_us: Instant
     until_us: Instant
@@ -42,7 +67,7 @@ class BackfillRequest:
     note: str
 
 
-def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequest:
+def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillOrder:
     """Parse and validate a user's backfill request.
 
     Args:
@@ -52,28 +77,18 @@ def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequ
     Raises:
         InvalidDocument: the request is invalid, with one problem for each error.
     """
-    problems: list[Problem] = []
-    reader = Reader(document, "", problems)
-    since, until = reader.moment("from"), reader.moment("until")
-    if since is None and not problems:
-        reader.add_problem("from", "is missing", "text such as 2026-11-01T00:00:00Z")
-    if until is not None and until > now_us:
-        reader.add_problem(
-            "until", "is in the future", "now or earlier; future fire times run on schedule"
-        )
-    until = now_us if until is None else until
-    if since is not None and since >= until:
-        reader.add_problem("from", "is not before until", "an earlier time")
-    request = BackfillRequest(
-        since_us=since or 0,
-        until_us=until,
-        which=reader.choice("which", Which, Which.UNDONE),
-        parallel=reader.number("parallel", 1, 1, PARALLEL_MAX, int),
-        note=reader.text("note", most=limits.NOTE.maximum),
-    )
-    reader.close()
-    InvalidDocument.raise_if_any(problems)
-    return request
+    problems = Problems()
+    request = problems.read(BackfillRequest, document)
+    until_us = now_us if request.until_us is None else request.until_us
+    if until_us > now_us:
+        hint = "now or earlier; future fire times run on schedule"
+        problems.add("until", "is in the future", hint)
+    if request.since_us is None:
+        problems.add("from", "is missing", "text such as 2026-11-01T00:00:00Z")
+    elif request.since_us >= until_us:
+        problems.add("from", "is not before until", "an earlier time")
+    problems.raise_if_any()
+    return request.to_stored(BackfillOrder, until_us=until_us)
 
 
 def backfill_document(backfill: Backfill, job_name: str) -> Document:

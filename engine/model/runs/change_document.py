@@ -14,8 +14,9 @@ from msgspec import structs
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import revealed_body
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from engine.model.runs.change import FIELDS, REQUEST_FIELDS, job_with_change
 from engine.model.runs.execution import Change
 from engine.model.runs.target_change import parse_target_change

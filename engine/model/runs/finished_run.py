@@ -18,7 +18,7 @@ from engine.core.ids import Instant
 from engine.model.runs.cause_block import find_cause_in_text
 from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.report import NO_REPORT, AttemptReport
-from engine.model.validation.reader import shown
+from engine.model.validation.hints import shown
 
 FIELDS: Final = (
     "job_id",

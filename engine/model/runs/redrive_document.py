@@ -3,16 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from typing import Annotated, Any, Final, NamedTuple
+
+from pydantic import BeforeValidator, Field
 
 from engine.core import limits
 from engine.core.clock import MINUTE_US, SECOND_US, rfc3339
 from engine.core.durations import format_duration
-from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId, Instant
 from engine.model.jobs.job import Document
 from engine.model.runs.redrive import Redrive
-from engine.model.validation.reader import Reader, shown
+from engine.model.validation.document_model import (
+    DocumentModel,
+    Problems,
+)
+from engine.model.validation.field_types import (
+    Flag,
+    Moment,
+    Note,
+    Text,
+    invalid_value,
+    whole_number,
+)
+from engine.model.validation.hints import shown
 
 PER_MINUTE: Final = 60
 PER_MINUTE_MAX: Final = 60_000
@@ -30,12 +43,34 @@ class DeadLetterSelection(NamedTuple):
     executions: tuple[ExecutionId, ...] | None = None
 
 
-class RedriveRequest(NamedTuple):
-    """A request to send dead letters again: which ones, and at what rate."""
+def _read_executions(value: Any) -> tuple[ExecutionId, ...]:
+    is_list = isinstance(value, list) and all(isinstance(item, str) for item in value)
+    if not is_list or not 1 <= len(value) <= limits.REDRIVE_RUNS.maximum:
+        hint = f"give 1 to {limits.REDRIVE_RUNS.maximum:,} IDs from GET /api/v1/dead-letters"
+        raise invalid_value(f"{shown(value)} is not a list of executions", hint)
+    return tuple(dict.fromkeys(value))
 
-    chosen: DeadLetterSelection
-    per_minute: int
-    note: str
+
+class RedriveRequest(DocumentModel):
+    """The dead letters to run again: those in `executions`, or all that match the filters."""
+
+    executions: Annotated[tuple[str, ...], BeforeValidator(_read_executions)] | None = None
+    target: Text = ""
+    namespace: Text = ""
+    job: Text = ""
+    """Only dead letters of this job, given by ID or as namespace/name."""
+    since_us: Moment = Field(None, alias="since")
+    """Start of the period (RFC 3339). Defaults to one week ago."""
+    until_us: Moment = Field(None, alias="until")
+    recovered: Flag | None = None
+    """Filter by whether the dead letter's job has been succeeding since it failed."""
+    per_minute: Annotated[int, whole_number(1, PER_MINUTE_MAX)] = PER_MINUTE
+    """Maximum number of dead letters to run again per minute."""
+    note: Note = ""
+
+    @property
+    def chosen(self) -> DeadLetterSelection:
+        return DeadLetterSelection(*(getattr(self, name) for name in DeadLetterSelection._fields))
 
 
 def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
@@ -44,44 +79,17 @@ def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
     Raises:
         InvalidDocument: lists every problem in the document.
     """
-    problems: list[Problem] = []
-    reader = Reader(document, "", problems)
-    chosen = DeadLetterSelection(
-        since_us=reader.moment("since"),
-        until_us=reader.moment("until"),
-        target=reader.text("target"),
-        namespace=reader.text("namespace"),
-        job=reader.text("job"),
-        recovered=None if reader.take("recovered") is None else reader.flag("recovered", False),
-        executions=_executions(reader),
-    )
-    if chosen.executions is not None and chosen._replace(executions=None) != DeadLetterSelection():
-        reader.add_problem(
-            "executions", "cannot be combined with filters", "use either executions or filters"
-        )
-    if not problems and chosen == DeadLetterSelection():
+    problems = Problems()
+    request = problems.read(RedriveRequest, document)
+    has_filters = request.chosen._replace(executions=None) != DeadLetterSelection()
+    if request.executions and has_filters:
+        hint = "use either executions or filters"
+        problems.add("executions", "cannot be combined with filters", hint)
+    if not (request.executions or has_filters or problems.found):
         hint = 'such as {"target": "api.example.com:443"}, or {"since": "2027-01-01T00:00:00Z"}'
-        reader.add_problem("executions", "are not listed, and no filter is given", hint)
-    request = RedriveRequest(
-        chosen=chosen,
-        per_minute=reader.number("per_minute", PER_MINUTE, 1, PER_MINUTE_MAX, int),
-        note=reader.text("note", most=limits.NOTE.maximum),
-    )
-    reader.close()
-    InvalidDocument.raise_if_any(problems)
+        problems.add("executions", "are not listed, and no filter is given", hint)
+    problems.raise_if_any()
     return request
-
-
-def _executions(reader: Reader) -> tuple[ExecutionId, ...] | None:
-    value = reader.take("executions")
-    if value is None:
-        return None
-    is_list = isinstance(value, list) and all(isinstance(item, str) for item in value)
-    if not is_list or not 1 <= len(value) <= limits.REDRIVE_RUNS.maximum:
-        hint = f"give 1 to {limits.REDRIVE_RUNS.maximum:,} IDs from GET /api/v1/dead-letters"
-        reader.add_problem("executions", f"{shown(value)} is not a list of executions", hint)
-        return None
-    return tuple(dict.fromkeys(value))
 
 
 def redrive_document(redrive: Redrive) -> Document:

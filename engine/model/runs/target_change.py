@@ -11,12 +11,13 @@ from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import revealed_body, revealed_headers
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from engine.model.runs.execution import Change
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
 from engine.model.targets import PROTOCOLS, options_document
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 TIMEOUT: Final = "timeout"
 OPTIONS: Final = "options"

@@ -12,8 +12,8 @@ from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import CelUnavailable
-from engine.model.jobs.code import code_document, read_code
-from engine.model.jobs.document import parse_job
+from engine.model.jobs.code import code_document
+from engine.model.jobs.document import parse_job, read_code
 from engine.model.jobs.job import Document
 from engine.model.jobs.short_form import expanded
 from engine.model.templates.template import (
@@ -23,28 +23,26 @@ from engine.model.templates.template import (
     VariableType,
     version_order,
 )
+from engine.model.templates.template_fields import (
+    CHOICES_HINT,
+    JOB_HINT,
+    TemplateDocument,
+    TemplateVariable,
+)
 from engine.model.templates.template_rendering import (
     PLACEHOLDER,
     as_text,
     placeholders,
     render_template,
 )
-from engine.model.validation.reader import Reader, one_of, shown
+from engine.model.validation.document_model import Problems
+from engine.model.validation.hints import one_of, shown
 from engine.timing.parse import parse_schedule
 from engine.timing.schedule_words import read_schedule
 
-_TEXT_MAX: Final = 2000
 _NAME: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]{0,39}")
 _ICON: Final = re.compile(r"[a-z0-9_]{1,40}")
-_KEYS: Final = (
-    *("category", "name", "version", "title", "description", "icon", "tags"),
-    *("requirements", "check", "changes", "documentation", "variables", "code", "job"),
-)
-_VARIABLE_KEYS: Final = (
-    *("type", "title", "description", "default", "required", "example"),
-    *("pattern", "min", "max", "choices"),
-)
 _SAMPLE_VALUES: Final[Mapping[VariableType, Any]] = {
     VariableType.STRING: "x",
     VariableType.INTEGER: 1,
@@ -56,43 +54,6 @@ _SAMPLE_VALUES: Final[Mapping[VariableType, Any]] = {
     VariableType.SECRET: "x",
 }
 """The values used to validate a template whose variables have no default or example."""
-
-
-class _ProblemCollector:
-    """Collects the validation problems of one document, each under its field path."""
-
-    def __init__(self) -> None:
-        self.problems: list[Problem] = []
-
-    def add(self, field: str, reason: str, hint: str = "") -> None:
-        self.problems.append(Problem(field, reason, hint))
-
-    def unknown(self, document: Mapping[Any, Any], allowed: Iterable[str], path: str = "") -> None:
-        for key in document:
-            if key not in allowed:
-                field = f"{path}.{key}" if path else str(key)
-                self.add(field, "is not a known field", _suggestion(key, allowed))
-
-    def text(self, document: Mapping[str, Any], key: str, path: str = "", default: str = "") -> str:
-        value = document.get(key)
-        field = f"{path}.{key}" if path else key
-        if value is None:
-            return default
-        if not isinstance(value, str):
-            self.add(field, f"{shown(value)} is not text", "put it in quotes")
-            return default
-        if len(value) > _TEXT_MAX and key != "check":
-            self.add(field, f"is longer than {_TEXT_MAX} characters", "shorten it")
-        return value.strip()
-
-    def strings(self, document: Mapping[str, Any], key: str, example: str) -> tuple[str, ...]:
-        value = document.get(key)
-        if value is None:
-            return ()
-        if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
-            self.add(key, f"{shown(value)} is not a list of strings", f"{key}: {example}")
-            return ()
-        return tuple(value)
 
 
 def _suggestion(value: object, names: Iterable[str]) -> str:
@@ -113,58 +74,41 @@ def parse_template(document: object) -> Template:
         raise InvalidDocument(
             [Problem("template", f"{shown(document)} is not an object", "name: ..., job: {...}")]
         )
-    errors = _ProblemCollector()
-    errors.unknown(document, _KEYS)
-    job = document.get("job")
-    if not isinstance(job, Mapping):
-        reason = "is missing" if job is None else f"{shown(job)} is not an object"
-        errors.add("job", reason, "give a job's document, as chronosctl job get shows it")
-        job = {}
-    template = Template(
-        category=errors.text(document, "category"),
-        name=errors.text(document, "name"),
-        version=errors.text(document, "version"),
-        title=errors.text(document, "title"),
-        description=errors.text(document, "description"),
-        icon=errors.text(document, "icon", default="extension"),
-        tags=errors.strings(document, "tags", "[slack, chat]"),
-        requirements=errors.strings(document, "requirements", "[The program pg_dump]"),
-        check=errors.text(document, "check"),
-        changes=errors.text(document, "changes"),
-        documentation=errors.text(document, "documentation"),
-        variables=tuple(_variables(document.get("variables"), errors)),
-        code=read_code(Reader(document, "", errors.problems), None),
+    errors = Problems()
+    written = errors.read(TemplateDocument, document)
+    if written.job is None:
+        errors.add("job", "is missing", JOB_HINT)
+    job = written.job or {}
+    template = written.to_stored(
+        Template,
+        variables=tuple(_variables(written.variables, errors)),
+        code=written.code and read_code(written.code, errors),
         job=_with_full_command(job, errors),
     )
     if "code" in job:
         errors.add("job.code", "belongs to the template", "write code beside job, not in it")
-    _check_metadata(template, document, errors)
+    _check_metadata(template, errors)
     _check_placeholders(template, errors)
-    if not errors.problems:
+    if not errors.found:
         _check_job(template, errors)
-    if errors.problems:
-        raise InvalidDocument(errors.problems)
+    errors.raise_if_any()
     return template
 
 
-def _with_full_command(job: Mapping[str, Any], errors: _ProblemCollector) -> Document:
+def _with_full_command(job: Mapping[str, Any], errors: Problems) -> Document:
     """Return a template's job with the target that its `command` stands for."""
     if "command" not in job:
         return dict(job)
     try:
         return dict(expanded(job))
     except InvalidDocument as error:
-        errors.problems += [replace(each, field=f"job.{each.field}") for each in error.problems]
+        errors.found += [replace(each, field=f"job.{each.field}") for each in error.problems]
         return dict(job)
 
 
-def _check_metadata(
-    template: Template, document: Mapping[str, Any], errors: _ProblemCollector
-) -> None:
+def _check_metadata(template: Template, errors: Problems) -> None:
     def wrong(key: str, value: str, hint: str) -> None:
-        is_text = document.get(key) is None or isinstance(document[key], str)
-        if is_text:  # otherwise it has already been reported
-            errors.add(key, f"{shown(value)} is not a {key}" if value else "is missing", hint)
+        errors.add(key, f"{shown(value)} is not a {key}" if value else "is missing", hint)
 
     if template.category not in CATEGORIES:
         wrong("category", template.category, _suggestion(template.category, CATEGORIES))
@@ -184,78 +128,34 @@ def _check_metadata(
         wrong("documentation", template.documentation, "an https:// address")
 
 
-def _variables(value: object, errors: _ProblemCollector) -> Iterable[Variable]:
-    if value is None:
-        return
-    if not isinstance(value, Mapping) or len(value) > limits.TEMPLATE_VARIABLES.maximum:
-        reason = f"{shown(value)} is not an object of at most {limits.TEMPLATE_VARIABLES.amount}"
-        errors.add("variables", reason, "database: {type: string, title: Database}")
-        return
-    for name, definition in value.items():
+def _variables(written: Mapping[str, TemplateVariable], errors: Problems) -> Iterable[Variable]:
+    for name, definition in written.items():
         path = f"variables.{name}"
-        if not isinstance(name, str) or not _VARIABLE.fullmatch(name):
+        if not _VARIABLE.fullmatch(name):
             hint = "start with a lower-case letter, then use lower-case letters, digits and _"
             errors.add(path, f"{shown(name)} is not the name of a variable", hint)
-        elif not isinstance(definition, Mapping):
-            errors.add(path, f"{shown(definition)} is not an object", "type: string, title: ...")
-        else:
-            variable = _variable(name, definition, path, errors)
-            if variable is not None:
-                yield variable
+        elif not errors.is_invalid(f"{path}.type"):
+            yield _variable(name, definition, path, errors)
 
 
-def _variable(
-    name: str, definition: Mapping[str, Any], path: str, errors: _ProblemCollector
-) -> Variable | None:
-    errors.unknown(definition, _VARIABLE_KEYS, path)
-    kind = definition.get("type", "string")
-    if kind not in list(VariableType):
-        errors.add(f"{path}.type", f"{shown(kind)} is not a type", _suggestion(kind, VariableType))
-        return None
-    required = definition.get("required", False)
-    if not isinstance(required, bool):
-        errors.add(f"{path}.required", f"{shown(required)} is not a boolean", "true or false")
-        required = False
-    variable = Variable(
+def _variable(name: str, definition: TemplateVariable, path: str, errors: Problems) -> Variable:
+    variable = definition.to_stored(
+        Variable,
         name=name,
-        type=VariableType(kind),
-        title=errors.text(definition, "title", path) or name.replace("_", " ").capitalize(),
-        description=errors.text(definition, "description", path),
-        default=None if definition.get("default") == "" else definition.get("default"),
-        required=required,
-        example=definition.get("example"),
-        pattern=errors.text(definition, "pattern", path),
-        least=definition.get("min"),
-        most=definition.get("max"),
-        choices=_choices(definition, path, errors),
+        title=definition.title or name.replace("_", " ").capitalize(),
+        default=None if definition.default == "" else definition.default,
     )
+    if variable.type is VariableType.ENUM and not variable.choices:
+        errors.add(f"{path}.choices", "is missing for an enum", CHOICES_HINT)
     if _check_constraints(variable, path, errors):
         for key in ("default", "example"):
             _check_declared_value(variable, key, getattr(variable, key), path, errors)
     return variable
 
 
-def _choices(
-    definition: Mapping[str, Any], path: str, errors: _ProblemCollector
-) -> tuple[str | int, ...]:
-    value = definition.get("choices")
-    if value is None:
-        if definition.get("type") == "enum":
-            errors.add(f"{path}.choices", "is missing for an enum", "choices: [small, large]")
-        return ()
-    plain = (
-        isinstance(value, list) and value and all(type(choice) in (str, int) for choice in value)
-    )
-    if not plain:
-        reason = f"{shown(value)} is not a list of strings or numbers"
-        errors.add(f"{path}.choices", reason, "choices: [small, large]")
-        return ()
-    return tuple(value)
-
-
-def _check_constraints(variable: Variable, path: str, errors: _ProblemCollector) -> bool:
+def _check_constraints(variable: Variable, path: str, errors: Problems) -> bool:
     """Check a variable's pattern, min and max, and return whether they are usable."""
-    before = len(errors.problems)
+    before = len(errors.found)
     if variable.pattern:
         try:
             re.compile(variable.pattern)
@@ -274,11 +174,11 @@ def _check_constraints(variable: Variable, path: str, errors: _ProblemCollector)
                 errors.add(f"{path}.{key}", f"{shown(bound)} is not a duration", '"30s"')
         elif isinstance(bound, bool) or not isinstance(bound, int):
             errors.add(f"{path}.{key}", f"{shown(bound)} is not a whole number", "e.g. 1")
-    return len(errors.problems) == before
+    return len(errors.found) == before
 
 
 def _check_declared_value(
-    variable: Variable, key: str, value: Any, path: str, errors: _ProblemCollector
+    variable: Variable, key: str, value: Any, path: str, errors: Problems
 ) -> None:
     if value is None or value == "":
         return
@@ -288,7 +188,7 @@ def _check_declared_value(
         errors.add(f"{path}.{key}", wrong.reason, wrong.hint)
 
 
-def _check_placeholders(template: Template, errors: _ProblemCollector) -> None:
+def _check_placeholders(template: Template, errors: Problems) -> None:
     names = [variable.name for variable in template.variables]
     used = set()
     for path, name in placeholders(template.job, names):
@@ -319,11 +219,11 @@ def _bodies(job: Mapping[str, Any]) -> Iterable[tuple[str, str]]:
             yield f"{path}.body", text
 
 
-def _fields_with_problems(errors: _ProblemCollector) -> set[str]:
-    return {".".join(problem.field.split(".")[:2]) for problem in errors.problems}
+def _fields_with_problems(errors: Problems) -> set[str]:
+    return {".".join(problem.field.split(".")[:2]) for problem in errors.found}
 
 
-def _check_job(template: Template, errors: _ProblemCollector) -> None:
+def _check_job(template: Template, errors: Problems) -> None:
     """Parse a template's job with sample values, so that mistakes in it are found early."""
     samples = sample_values(template)
     problems = _job_problems(template, samples)
@@ -432,8 +332,10 @@ def validate_template_values(template: Template, supplied: object) -> dict[str, 
     if not isinstance(supplied, Mapping):
         hint = 'send {"variable": value, ...}'
         raise InvalidDocument([Problem("values", f"{shown(supplied)} is not an object", hint)])
-    errors = _ProblemCollector()
-    errors.unknown(supplied, [variable.name for variable in template.variables], "values")
+    errors, names = Problems(), [variable.name for variable in template.variables]
+    for name in supplied:
+        if name not in names:
+            errors.add(f"values.{name}", "is not a known field", _suggestion(name, names))
     values = {}
     for variable in template.variables:
         value = supplied.get(variable.name)
@@ -448,8 +350,7 @@ def validate_template_values(template: Template, supplied: object) -> dict[str, 
             values[variable.name] = _coerce_value(variable, value)
         except _InvalidValue as wrong:
             errors.add(f"values.{variable.name}", wrong.reason, wrong.hint)
-    if errors.problems:
-        raise InvalidDocument(errors.problems)
+    errors.raise_if_any()
     return values
 
 

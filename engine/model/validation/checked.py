@@ -16,7 +16,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.field_docstrings import describe_fields
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import check
-from engine.model.validation.reader import TEXT_MAX, one_of
+from engine.model.validation.hints import TEXT_MAX, one_of
 from engine.timing.zones import find_zone
 
 LINE_MAX: Final = 8_000

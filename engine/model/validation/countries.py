@@ -7,7 +7,7 @@ from typing import Annotated, Final
 
 from pydantic import AfterValidator
 
-from engine.model.validation.reader import shown
+from engine.model.validation.hints import shown
 
 _LINES: Final = files("tzdata.zoneinfo").joinpath("iso3166.tab").read_text(encoding="utf-8")
 COUNTRIES: Final = dict(

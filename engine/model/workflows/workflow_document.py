@@ -29,12 +29,12 @@ from engine.model.jobs.job import (
     JobSpec,
     Target,
 )
-from engine.model.jobs.target_document import TYPES
+from engine.model.jobs.target_fields import TYPES
 from engine.model.runs.inputs import MARK, expression_problems, has_run_facts
 from engine.model.runs.report import name_problem
 from engine.model.targets.workflow import CONFIGS, Node, WorkflowSteps
 from engine.model.validation.checked import problems_of
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 from engine.model.validation.texts import texts_in
 from engine.timing.parse import MANUALLY
 

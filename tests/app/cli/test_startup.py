@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 from app.cli.main import SUMMARIES_FILE
 from app.cli.output import Output
 from app.client import run_summary
-from engine.model.jobs.target_document import METHODS
+from engine.model.jobs.target_fields import METHODS
 from engine.model.targets.shell_command import Line
 from tests.budgets.counts import PROBE
 from tests.generators.command_tables import client_summaries

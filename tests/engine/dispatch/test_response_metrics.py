@@ -17,8 +17,9 @@ from engine.dispatch.response_check import ResponseChecker, checked_result
 from engine.dispatch.secrets.redactor import redact_result
 from engine.logs.frames import END, Stream, encode_text
 from engine.logs.store import LogId, LogStore
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
 from engine.model.runs.redaction_marks import marked_paths
 from engine.model.runs.report import NO_REPORT, AttemptReport, LogSummary

@@ -94,9 +94,8 @@ def test_all_problems_are_reported_at_once() -> None:
         }
     )
     assert [problem.field for problem in reported] == [
-        "name",
-        *("dates[0]", "dates[1]", "dates[2]", "open_dates", "weekend[1]"),
-        *("country", "subdivision", "ics", "color"),
+        *("name", "weekend[1]", "country", "subdivision"),
+        *("dates[0]", "dates[1]", "dates[2]", "open_dates", "ics", "color"),
     ]
     assert all(problem.hint for problem in reported)
 

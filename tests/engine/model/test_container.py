@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job_document import job_document
 from engine.model.targets import is_login
 from tests.kit.jobs import known, spec
 

@@ -16,10 +16,11 @@ from app.node.keyring import Keyring
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.declared_inputs import InputType
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.document import job_document, parse_job
-from engine.model.jobs.explicit_fields import as_written
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import JobSpec, unsaved_job
+from engine.model.jobs.job_document import job_document
+from engine.model.jobs.written_fields import as_written
 from engine.model.runs.inputs import evaluate_request
 from engine.model.runs.sealed import Masked, Sealer, Undecryptable
 from engine.model.runs.sensitive_paths import sensitive_paths

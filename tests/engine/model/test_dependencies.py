@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import job_document
-from engine.model.jobs.explicit_fields import as_written, explicit_field_markers
+from engine.model.jobs.job_document import job_document
+from engine.model.jobs.written_fields import as_written, explicit_field_markers
 from tests.kit.jobs import known, spec
 
 USUAL = {"depends_on": ["extract"], "condition": "all_success", "timeout": "24h"}

@@ -6,8 +6,9 @@ import pytest
 
 from app.formats.pipeline_documents import pipeline_documents
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.model.validation.request_checks import check_request
 from engine.model.workflows.workflow import step_job
 from engine.model.workflows.workflow_document import as_job

@@ -17,8 +17,9 @@ from engine.model.credentials.redaction import (
     redacted_url,
     revealed_url,
 )
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from tests.kit.jobs import known
 
 SECRET = "s3cr3t"

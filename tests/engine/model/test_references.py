@@ -19,8 +19,9 @@ from engine.model.credentials.references import (
     resolve_webhook_secrets,
     secrets_in_webhook,
 )
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job, JobSpec, Webhook, WebhookAuth
+from engine.model.jobs.job_document import job_document
 
 VALUES = {"etl/k": 'a"b+c/d'}
 

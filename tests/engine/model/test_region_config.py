@@ -8,8 +8,8 @@ import pytest
 
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
-from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.region_config import RegionConfig, Routing
+from engine.model.jobs.written_fields import as_written
 from engine.model.kinds import KINDS
 from engine.model.validation.countries import COUNTRIES
 

@@ -8,7 +8,8 @@ import pytest
 
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job_document import job_document
 from tests.kit.jobs import known
 
 KINDS = Defaults(report_kinds=("failures", "weekly"))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import job_document
+from engine.model.jobs.job_document import job_document
 from tests.kit.jobs import known, spec
 
 

@@ -50,8 +50,8 @@ def test_every_part_of_a_job_has_a_size_limit(fields: Any, fault: dict[str, str]
 
 def test_many_unknown_fields_give_a_short_error() -> None:
     problems = problems_by_field(**{f"field-{k}": 1 for k in range(50_000)})
-    assert len(problems) == 21
-    assert problems[""] == "has 50000 unknown fields"
+    assert len(problems) == 51
+    assert problems[""] == "has 50000 problems"
 
 
 def test_a_job_stored_before_a_limit_existed_can_be_edited() -> None:

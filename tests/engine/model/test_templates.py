@@ -94,7 +94,7 @@ def test_an_invalid_value_is_rejected_with_a_reason(
         ({"type": "integer", "min": "1"}, "variables.v.min"),
         ({"type": "duration", "max": 5}, "variables.v.max"),
         ({"type": "url", "default": "x"}, "variables.v.default"),
-        ({"type": "string", "required": "yes"}, "variables.v.required"),
+        ({"type": "string", "required": "maybe"}, "variables.v.required"),
         ({"type": "string", "defualt": "x"}, "variables.v.defualt"),
     ],
 )

@@ -8,8 +8,9 @@ import msgspec
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import JobSpec
+from engine.model.jobs.job_document import job_document
 from tests.kit.jobs import known
 
 MINUTE_US = 60_000_000

@@ -5,9 +5,10 @@ from msgspec import structs
 
 from engine.model.jobs.compact_form import compact_document
 from engine.model.jobs.defaults import BUILT_IN
-from engine.model.jobs.document import job_document, parse_job
-from engine.model.jobs.explicit_fields import as_written
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import RetryPolicy, unsaved_job
+from engine.model.jobs.job_document import job_document
+from engine.model.jobs.written_fields import as_written
 from engine.model.workflows.workflow_document import as_job
 from engine.state.messages.cluster import Barrier, RegisterNode
 from engine.state.messages.jobs import CreateJobs, NewJob

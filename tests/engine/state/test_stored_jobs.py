@@ -12,8 +12,10 @@ from engine.core.version import LEVEL
 from engine.history.migrations.job_documents import stored_document
 from engine.model.jobs.compact_form import compact_document
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.document import READ_ONLY, job_document, parse_job
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.fields import READ_ONLY
 from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.target_document import recorded_document
 from engine.model.workflows.workflow import step_job
 from engine.state.messages.cluster import Barrier

@@ -9,7 +9,7 @@ import orjson
 from analytics.cost.prices import Rate
 from app.features.costs.breakdown import CostSource
 from app.features.costs.savings import recommend_savings
-from engine.model.jobs.document import job_document
+from engine.model.jobs.job_document import job_document
 from engine.model.kinds.rate import RateSpec
 from engine.state.view import View
 from tests.kit.jobs import DAY, Log, new_job

@@ -7,7 +7,7 @@ import pytest
 from app.features.imports.adoption import sync
 from engine.core.errors import NotReady
 from engine.core.version import VERSION
-from engine.model.jobs.document import job_document
+from engine.model.jobs.job_document import job_document
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.adopted_machine import SPOOL, AdoptedMachine
 from tests.kit.api_node import open_api_node

@@ -6,7 +6,7 @@ from asyncio import sleep
 import pytest
 
 from app.features.regions.health import region_alarms
-from engine.model.jobs.document import job_document
+from engine.model.jobs.job_document import job_document
 from tests.simulation.federation import Federation
 
 pytestmark = pytest.mark.slow

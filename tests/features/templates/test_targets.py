@@ -12,7 +12,7 @@ from app.features.templates.writes import TemplateWrites
 from app.formats.definitions import read_yaml
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
-from engine.model.jobs.target_document import TYPES
+from engine.model.jobs.target_fields import TYPES
 from engine.model.templates.template_document import parse_template
 from tests.kit.features.templates import custom_template, data, publish
 from tests.kit.page_node import press, unescaped_texts

@@ -4,8 +4,10 @@ import pytest
 
 from engine.model.jobs.compact_form import compact_document
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.document import READ_ONLY, job_document, parse_job
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.fields import READ_ONLY
 from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.model.runs.execution import AttemptOutcome
 
 ALL = {"since": "2027-03-11", "which": "all", "downstream": True}

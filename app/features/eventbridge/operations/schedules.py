@@ -21,8 +21,8 @@ from app.features.eventbridge.operations.jobs import (
 )
 from app.features.eventbridge.operations.operations import AwsCall, AwsDocument, operation
 from app.features.eventbridge.operations.shapes import OneSchedule, Schedule, Schedules
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.job_document import job_document
 from engine.model.targets.aws import arn_of, aws_name
 from engine.state.view import View
 

@@ -16,8 +16,8 @@ from app.features.imports.importers.crontab.origins import JobLine, comment_of
 from app.writes.followed_jobs import LINE_TAGS
 from engine.core.ids import Instant, JobId, new_request_id, pause_id
 from engine.model.adoption import Adoption, CrontabStatus
-from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.programs import program_of
 from engine.model.pause import AUTOMATIC_PAUSE, Pause, Scope, ScopeKind
 from engine.state.view import View

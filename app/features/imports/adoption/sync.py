@@ -46,9 +46,10 @@ from engine.guard.access import Access, Grant
 from engine.guard.caller import Caller
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.adoption import Adoption, CrontabProblem, CrontabStatus
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.model.kinds import KINDS
 from engine.model.resource import SECRET

@@ -9,17 +9,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from engine.model.jobs.explicit_fields import FIELDS
 from engine.model.jobs.job import Document
+from engine.model.jobs.written_fields import OPTIONAL_FIELDS
 
 type Path = tuple[str, ...]
 
 _TARGET: Final = "target"
 """Pseudo-field under which `webhook` and `dispatch` are compared, since a job has one."""
 _TARGETS: Final = ("webhook", "dispatch")
-_FIELDS: Final = frozenset(
-    {"schedule", *(job_field.parts[0] for job_field in FIELDS)}.difference(_TARGETS)
-)
+_FIELDS: Final = (OPTIONAL_FIELDS | {"schedule"}).difference(_TARGETS)
 _OMITTED_IF_UNSET: Final = ("as_cron", "mail_output")
 _ABSENT: Final[Any] = None
 """Stands for both a missing field and a field that is set to null."""

@@ -21,9 +21,9 @@ from app.features.imports.importers.secrets import rename_secrets, secret_names_
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant, JobId
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.document import job_document
 from engine.model.jobs.hidden_commands import with_passwords
 from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.upgrade_fields import without_upgrade_values
 
 FIRST_DESCRIPTION: Final = "first_description"

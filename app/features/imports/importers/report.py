@@ -39,8 +39,9 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.defaults import Defaults
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
+from engine.model.jobs.job_document import job_document
 from engine.timing.parse import MANUALLY, depends_on_job_id, is_reboot
 from engine.timing.schedule import Schedule
 

@@ -13,7 +13,7 @@ from app.features.mcp.answers import Json
 from app.features.mcp.tool import Part, tool
 from app.features.mcp.tools.jobs import Cursor, Limit, Ref
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.validation.reader import one_of
+from engine.model.validation.hints import one_of
 
 Moment = Annotated[
     str,

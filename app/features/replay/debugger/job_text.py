@@ -13,8 +13,8 @@ from app.formats.document import write_yaml
 from app.formats.workflow_text import workflow_source_text
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
-from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.job import WORKFLOW
+from engine.model.jobs.written_fields import as_written
 from engine.model.workflows.workflow_document import as_workflow
 
 Json = Mapping[str, Any]

@@ -10,7 +10,7 @@ from engine.core.durations import parse_duration
 from engine.dispatch.commands import order_of
 from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.dispatcher import Request
-from engine.model.jobs.explicit_fields import is_explicit
+from engine.model.jobs.written_fields import is_explicit
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
 

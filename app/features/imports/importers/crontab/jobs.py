@@ -38,7 +38,7 @@ from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.dispatch.commands.guards import has_condition
 from engine.model.credentials.redaction import redacted_url
-from engine.model.jobs.document import RECIPIENTS
+from engine.model.jobs.fields import RECIPIENTS
 from engine.model.jobs.job import Document
 from engine.model.targets.command import RECIPIENT_LIST
 from engine.model.targets.shell_command import holds_secret

@@ -11,28 +11,34 @@ the values count.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
+from engine.model.jobs import part_fields, target_fields
 from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
-from engine.model.jobs.document import job_document
+from engine.model.jobs.fields import BLANK_SPEC, STORED_FIELDS
 from engine.model.jobs.following import inherited_fields
 from engine.model.jobs.job import (
     READ_BACK_FIELD,
     Document,
     JobSpec,
     ReportOrder,
-    Webhook,
-    WindowStart,
     unsaved_job,
 )
+from engine.model.jobs.job_document import job_document
 from engine.model.jobs.short_form import expanded
 from engine.model.jobs.target_document import report_document
+from engine.model.validation.document_model import DocumentModel
 
-_BLANK: Final = JobSpec(
-    name="-", schedule="-", webhook=Webhook(url="-"), window_start=WindowStart.DRAWN
-)
+ALWAYS_SHOWN_FIELDS: Final = ("name", "namespace", "schedule", "enabled")
+"""The fields that every job document shows, whether or not the user set them."""
+_UNTRACKED: Final = (*ALWAYS_SHOWN_FIELDS, "follows_upstream", "inherits_covers", "webhook.url")
+_PARTS: Final[dict[str, type[DocumentModel]]] = {
+    "webhook": target_fields.Webhook,
+    "retry_policy": part_fields.RetryPolicy,
+}
+"""The fields whose parts are tracked one by one."""
 
 
 class _Field(NamedTuple):
@@ -44,71 +50,25 @@ class _Field(NamedTuple):
     default: Any
 
 
-def _field(path: str, attribute: str = "") -> _Field:
-    attribute = attribute or path
-    return _Field(path, tuple(path.split(".")), attribute, attrgetter(attribute)(_BLANK))
+def _paths_and_attributes() -> Iterator[tuple[str, str]]:
+    for field in STORED_FIELDS:
+        if field.key not in _PARTS:
+            yield field.key, field.attribute
+            continue
+        for name, part in _PARTS[field.key].model_fields.items():
+            yield f"{field.key}.{part.alias or name}", f"{field.attribute}.{name}"
 
 
-FIELDS: Final = (
-    _field("description"),
-    _field("timezone"),
-    _field("dialect"),
-    _field("dst"),
-    _field("starts_at", "starts_us"),
-    _field("ends_at", "ends_us"),
-    _field("calendar"),
-    _field("on_closed"),
-    _field("covers"),
-    _field("latest_only"),
-    _field("code"),
-    _field("fresh"),
-    _field("webhook.method"),
-    _field("webhook.headers"),
-    _field("webhook.body"),
-    _field("webhook.auth"),
-    _field("webhook.success_codes"),
-    _field("webhook.status_url"),
-    _field("webhook.cloudevent"),
-    _field("webhook.connection"),
-    _field("webhook.retry_codes"),
-    _field("webhook.follow_redirects"),
-    _field("webhook.signing_keys"),
-    _field("webhook.accepted"),
-    _field("webhook.whole_response"),
-    _field("retry_policy.max_attempts"),
-    _field("retry_policy.initial_interval", "retry_policy.initial_interval_us"),
-    _field("retry_policy.max_interval", "retry_policy.max_interval_us"),
-    _field("retry_policy.multiplier"),
-    _field("timeout", "timeout_us"),
-    _field("concurrency"),
-    _field("guarantee"),
-    _field("missed_run_policy"),
-    _field("catch_up_window", "catch_up_us"),
-    _field("tags"),
-    _field("window", "window_us"),
-    _field("window_start"),
-    _field("semaphores"),
-    _field("on_full"),
-    _field("after_last_run"),
-    _field("anomaly_sensitivity"),
-    _field("dependencies"),
-    _field("region_config"),
-    _field("inputs"),
-    _field("schedule_inputs"),
-    _field("pause_after_failures"),
-    _field("success_condition"),
-    _field("metrics"),
-    _field("as_cron"),
-    _field("mail_output"),
-    _field("schedule_seed"),
-    _field("separate_streams"),
-    _field("keep_log"),
+_FIELDS: Final = tuple(
+    _Field(path, tuple(path.split(".")), attribute, attrgetter(attribute)(BLANK_SPEC))
+    for path, attribute in _paths_and_attributes()
+    if path not in _UNTRACKED
 )
+OPTIONAL_FIELDS: Final = frozenset(field.parts[0] for field in _FIELDS)
+"""The top-level fields that a job's document shows, as written, only if the user set them."""
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
-    *(field.attribute for field in FIELDS)
+    *(field.attribute for field in _FIELDS)
 )
-ALWAYS_SHOWN_FIELDS: Final = ("name", "namespace", "schedule", "enabled")
-"""The fields that every job document shows, whether or not the user set them."""
 _ORIGIN: Final = re.compile(r"[^/]*//[^/?#]*")
 
 
@@ -131,7 +91,9 @@ def explicit_field_markers(
     user_document = _normalize_aliases(said) if said is not None else document
     written_keys = user_document.keys() if not is_read_back or said is not None else ()
     markers, inherited = [], inherited_fields(spec)
-    for field, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
+    for field, value, before in zip(
+        _FIELDS, _values(spec), _values(stored or BLANK_SPEC), strict=True
+    ):
         if field.path in inherited:  # it changes with the upstream, and never counts as set
             continue
         differs = value is not field.default and value != field.default
@@ -172,7 +134,7 @@ def _has_path(document: Any, parts: tuple[str, ...]) -> bool:
 
 def is_explicit(spec: JobSpec, name: str) -> bool:
     """Return whether the user set a top-level field of a job, or any part of it."""
-    fields = zip(FIELDS, _values(spec), strict=True)
+    fields = zip(_FIELDS, _values(spec), strict=True)
     return any(
         field.parts[0] == name and _was_explicit(spec, field, value) for field, value in fields
     )
@@ -196,7 +158,7 @@ def as_written(spec: JobSpec, enabled: bool) -> Document:
     document = {name: full_document[name] for name in ALWAYS_SHOWN_FIELDS}
     if spec.follows_upstream:
         document["follows_upstream"] = True
-    for field, value in zip(FIELDS, _values(spec), strict=True):
+    for field, value in zip(_FIELDS, _values(spec), strict=True):
         if not _was_explicit(spec, field, value):
             continue
         first, *rest = field.parts

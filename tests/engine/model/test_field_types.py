@@ -8,6 +8,7 @@ import pytest
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.document import parse_job
+from engine.model.jobs.fields import JobDocument
 from engine.model.jobs.job import JobSpec
 from engine.model.kinds import KINDS
 
@@ -62,6 +63,32 @@ def test_an_integer_may_be_written_with_a_zero_fraction() -> None:
 @pytest.mark.parametrize("typed", ["europe/berlin", " Europe/Berlin", "EUROPE/BERLIN"])
 def test_a_miscapitalized_time_zone_suggests_the_right_name(typed: str) -> None:
     assert single_problem(timezone=typed).hint == "did you mean Europe/Berlin?"
+
+
+def test_a_wrong_value_does_not_hide_the_other_problems_or_add_to_them() -> None:
+    wrong = {"url": "ftp://a", "auth": {"type": "bearer", "token": 5}, "metod": "GET"}
+    with pytest.raises(InvalidDocument) as refused:
+        job(wrong, schedule="61 * * * *", timeout=30, retry_policy={"max_attempts": 0})
+    assert sorted(problem.field for problem in refused.value.problems) == [
+        *("retry_policy.max_attempts", "schedule", "timeout"),
+        *("webhook.auth.token", "webhook.metod", "webhook.url"),
+    ]
+
+
+@pytest.mark.parametrize(("typed", "meant"), [("comand", "command"), ("timout", "timeout")])
+def test_a_misspelled_field_suggests_the_name_that_users_write(typed: str, meant: str) -> None:
+    assert single_problem(**{typed: "1s"}).hint == f"did you mean {meant}?"
+
+
+def test_values_without_a_template_are_refused() -> None:
+    assert single_problem(values={"days": 3}).reason == "applies only to the field template"
+
+
+def test_every_default_in_the_schema_is_the_one_that_a_job_gets() -> None:
+    properties = JobDocument.model_json_schema()["properties"]
+    stated = {name: field["default"] for name, field in properties.items() if "default" in field}
+    assert {"concurrency", "window", "window_start", "tags"} <= stated.keys()
+    assert job(**stated) == job()
 
 
 def test_a_null_channel_field_counts_as_omitted() -> None:
