@@ -317,7 +317,8 @@ def _secrets(
 
 
 def _check_timeout(timeout_us: int, target: Target | None, problems: Problems) -> None:
-    if not _TIMEOUT_US_MIN <= timeout_us <= (most_us := timeout_us_max(target)):
+    most_us = timeout_us_max(target)
+    if not _TIMEOUT_US_MIN <= timeout_us <= most_us:
         hint = f"from {format_duration(_TIMEOUT_US_MIN)} to {format_duration(most_us)}"
         problems.add("timeout", f"{format_duration(timeout_us)} is out of range", hint)
 
