@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Callable
-from typing import Final
 
 import msgspec
 from msgspec import UNSET, structs
@@ -15,8 +13,9 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
-from engine.model.credentials.recognition import generated_words, is_ordinary_name, is_token_name
+from engine.model.credentials.recognition import generated_words, is_ordinary_name
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.token_fields import token_fields
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
 from engine.model.jobs.job import Job, JobSpec
@@ -45,11 +44,6 @@ from engine.model.workflows.step_output import (
 from engine.model.workflows.workflow import graph_of
 from engine.scheduler.named_outputs import bundled, masked_outputs
 from engine.state.view import View
-
-_LOGIN_FIELD: Final = re.compile(
-    r'"([\w-]{0,9}(?i:token|key|secret|jwt|password))"\s*:\s*"[^"\s]{8}'
-)
-"""Matches a JSON field that may have a token. A short text is a word or a symbol instead."""
 
 
 def request_to_send(view: View, run: Execution, job: Job) -> Request:
@@ -239,7 +233,7 @@ def stored_output(
     paths = paths_below(view.sensitive_paths(workflow), "steps", step, "output")
     paths = paths_below(paths, item) if item >= 0 else paths
     # The response of a login has a token, however it is used.
-    paths.update((name,) for name in _LOGIN_FIELD.findall(output) if is_token_name(name))
+    paths.update((name,) for name, _ in token_fields(output))
     redacted, sealer = redact_data(output, sent), view.sealer(workflow.id)
     if (not paths and redacted == output) or not sealer.is_enabled:
         return output, []

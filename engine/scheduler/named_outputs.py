@@ -10,6 +10,7 @@ from engine.core.errors import InvalidDocument
 from engine.core.numbers import near_number_problem
 from engine.model.credentials.recognition import is_token_name
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.token_fields import TOKEN_LENGTH_MIN
 from engine.model.expressions.errors import ExpressionError, RedactedValue
 from engine.model.expressions.expression import Work, as_text
 from engine.model.jobs.job import Job
@@ -40,10 +41,15 @@ def masked_outputs(
 
 
 def _masked(values: Mapping[str, Masked], paths: Collection[Path]) -> dict[str, Masked]:
-    """Hide the outputs at some paths, the other tokens beside them, and every repeat of either."""
-    if not paths:
+    """Hide the outputs at some paths, those named like a token, and every repeat of either."""
+    length_min = 0 if paths else TOKEN_LENGTH_MIN
+    hidden = [
+        name
+        for name, given in values.items()
+        if paths_below(paths, name) or (is_token_name(name) and len(str(given.value)) >= length_min)
+    ]
+    if not hidden:
         return dict(values)
-    hidden = [name for name in values if paths_below(paths, name) or is_token_name(name)]
     texts = [text for name in hidden for text in concealed_texts(values[name].value, HIDDEN)]
     return {
         name: Masked(given.value, HIDDEN if name in hidden else without_repeats(given.shown, texts))

@@ -367,6 +367,9 @@ def job_schema() -> str:
     fields["kind"] = {"const": "job"}
     fields["dependencies"]["anyOf"].append({"type": "array", "items": {"type": "string"}})
     fields["command"]["anyOf"] = [{"type": "string"}, {"$ref": "#/$defs/Command"}]
+    fields["code"]["anyOf"] = [{"type": "string"}, {"$ref": fields["code"].pop("$ref")}]
+    edges = schema["$defs"]["WorkflowSteps"]["properties"]["edges"]
+    edges["items"] = {"anyOf": [{"type": "string"}, edges["items"]]}
     fields["version"] = {"type": "string", "description": "The version of `template`."}
     targets = ("command", "url", "webhook", "dispatch")
     has_one_target = {"oneOf": [{"required": [name]} for name in targets]}

@@ -12,6 +12,7 @@ from engine.dispatch.secrets.redactor import StreamRedactor
 from engine.logs.frames import Stream
 from engine.logs.writer import LogWriter
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.token_fields import without_tokens
 
 DISCARDED_BYTES_PER_SECOND: Final = 64 << 20
 """Limits how fast output is read that is not stored, so that it does not occupy a CPU."""
@@ -39,6 +40,7 @@ class Output:
         excerpt_max: the maximum number of characters in the excerpt, including its marker.
         secrets: the values to redact.
         captured: also receives standard output, if a later step or a condition reads it.
+        hides_tokens: whether to hide the token in a login's response. `captured` implies that.
 
     Attributes:
         written: the number of bytes that the command has written so far.
@@ -50,8 +52,11 @@ class Output:
         log: LogWriter,
         secrets: Iterable[str],
         captured: StdoutBuffer | None = None,
+        *,
+        hides_tokens: bool = False,
     ):
         self.log = log
+        self.hides_tokens = hides_tokens or captured is not None
         self.captured = captured
         self.excerpt = Excerpt(excerpt_max)
         secrets = tuple(filter(None, secrets))
@@ -202,6 +207,9 @@ class StreamReader(asyncio.Protocol):
         data, self._partial_line, self._timer = self._partial_line, b"", None
         if is_end:
             data += self._redacted(b"", is_end=True)
+        if self._output.hides_tokens and b'"' in data:
+            text = without_tokens(data.decode(errors="surrogateescape"))
+            data = text.encode(errors="surrogateescape")
         self._output.log.write(self._stream, data)
         self._output.excerpt.add(self._decode(data, is_end))
 

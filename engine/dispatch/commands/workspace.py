@@ -20,9 +20,9 @@ from engine.dispatch.commands.environments import Environments
 from engine.dispatch.commands.launch import Account, Mount, Refused, own_account, with_search_path
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.outages import despite_outages
+from engine.dispatch.commands.returned_credentials import UNKNOWN_CREDENTIAL, returned_credentials
 from engine.dispatch.commands.work_area import WorkArea, hand_over, place_of, remove_tree
 from engine.dispatch.secrets.redactor import redact
-from engine.dispatch.secrets.returned_credentials import returned_credentials
 from engine.files.code_archive import import_folders, lock_of, open_archive
 from engine.files.names import name_problem, printable
 from engine.files.store import Area, SaveContent
@@ -252,12 +252,18 @@ class Workspace:
         def saver(area: Area) -> SaveContent:
             return partial(self._source.save, self._order, area) if knows_secrets else _cannot_check
 
-        order = self._order
-        returned = returned_credentials(order.credential_paths, ran.step_output, report.outputs)
+        order, has_results = self._order, self._has_results()
+        has_folder = order.folder is not None and CODE_VARIABLE in self._variables
+        if not (has_results or has_folder):
+            return ran
+        returned = returned_credentials(order, ran.step_output, report.outputs)
+        has_failed = ran.exit_status not in order.options.get("success_codes", (0,))
+        if returned is None or (order.credential_paths and has_failed):
+            return ran.unstored(UNKNOWN_CREDENTIAL)
         secrets = (*order.redacted_texts, *returned)
-        if self._has_results():
+        if has_results:
             ran = await asyncio.to_thread(self._with_results, ran, secrets, saver(Area.FILES))
-        if order.folder is not None and CODE_VARIABLE in self._variables:
+        if has_folder:
             save = saver(Area.FOLDERS)
             ran = await asyncio.to_thread(self._with_working_folder, ran, secrets, save)
         return ran

@@ -6,7 +6,7 @@ The leader copies them through its connection to the server, so the work gets no
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from contextlib import ExitStack, asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -22,17 +22,17 @@ from engine.dispatch.commands.folder_start import FolderStart
 from engine.dispatch.commands.launch import Refused
 from engine.dispatch.commands.order import Ran, UpstreamFile, order_of
 from engine.dispatch.commands.output_file import with_output_file
+from engine.dispatch.commands.returned_credentials import UNKNOWN_CREDENTIAL, returned_credentials
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.commands.workspace import check_upstream, unavailable, with_absent_upstream
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.command import ClusterFiles
 from engine.dispatch.remote import start_script as layout
-from engine.dispatch.remote.download import Download, store_results
+from engine.dispatch.remote.download import store_results
 from engine.dispatch.remote.upload import FilePart, Upload
 from engine.dispatch.remote.working_folder import ArchivedFolder, add_stored
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact
-from engine.dispatch.secrets.returned_credentials import returned_credentials
 from engine.files.code_archive import lock_of, open_archive
 from engine.files.folder_layers import content_of, read_state
 from engine.files.store import Area
@@ -179,15 +179,18 @@ class RemoteWorkspace:
         self, fetch_archive: Callable[[], AsyncGenerator[bytes]], secrets: Sequence[str]
     ) -> None:
         """Store the archive of the results on the nodes, and set `results`."""
-        returned = list[str]()
-        if paths := self._order.credential_paths:  # an archive has the outputs after the files
-            outputs = self._results_of(await store_results(fetch_archive(), (), _discard), secrets)
-            returned = returned_credentials(paths, outputs.step_output, outputs.report.outputs)
-        withheld = (*secrets, *returned)
-        if self._keeps_folder:
-            results = await self._read_with_folder(fetch_archive(), secrets, withheld)
-        else:
-            results = await self._read(fetch_archive(), secrets, withheld, None)
+        read = self._read_with_folder if self._keeps_folder else self._read
+        results = await read(fetch_archive(), secrets, secrets)
+        if results.report.files or results.folder:
+            # An archive has the outputs after the files, so those of a login are read again.
+            returned = returned_credentials(
+                self._order, results.step_output, results.report.outputs
+            )
+            if returned is None:
+                report = structs.replace(results.report, files=())
+                results = Results(report=report, storage_error=UNKNOWN_CREDENTIAL)
+            elif returned:
+                results = await read(fetch_archive(), secrets, (*secrets, *returned))
         self.results = await self._published(results)
 
     async def _read_with_folder(
@@ -215,19 +218,14 @@ class RemoteWorkspace:
         archive: AsyncGenerator[bytes],
         secrets: Sequence[str],
         withheld: Sequence[str],
-        folder: ArchivedFolder | None,
+        folder: ArchivedFolder | None = None,
     ) -> Results:
         """Store the files that have none of the `withheld` texts, and redact the outputs."""
         save = partial(self._files.save, self._order, Area.FILES)
-        results = self._results_of(await store_results(archive, withheld, save, folder), secrets)
-        with suppress(ChronosError):  # a new leader looks them up only for these warnings
-            report = with_absent_upstream(results.report, await self._find_upstream())
-            results = structs.replace(results, report=report)
-        return results
-
-    def _results_of(self, download: Download, secrets: Sequence[str]) -> Results:
-        stored, texts = download
+        stored, texts = await store_results(archive, withheld, save, folder)
         report = with_output_file(NO_REPORT, texts.get(layout.OUTPUT, b""), tuple(secrets))
+        with suppress(ChronosError):  # a new leader looks them up only for these warnings
+            report = with_absent_upstream(report, await self._find_upstream())
         visible = self._request.sensitive  # unlike secrets, these stay in a step's output
         stdout = StdoutBuffer(secret for secret in secrets if secret not in visible)
         stdout.add(texts.get(layout.STDOUT, b""))
@@ -296,7 +294,3 @@ def _add_sdk(upload: Upload, sdk: Path) -> None:
     for path in sorted(sdk.glob("*.py")):
         upload.add_file(f"{layout.TOOLS}/{sdk.name}/{path.name}", path.read_bytes())
     upload.add_file(f"{layout.TOOLS}/sitecustomize.py", (sdk / "startup_hook.py").read_bytes())
-
-
-def _discard(chunks: Iterable[bytes]) -> str:
-    return ""

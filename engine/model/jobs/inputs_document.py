@@ -165,7 +165,8 @@ def _schedule_values(
         problems.add(path, "is not one of the job's schedules", one_of(schedule, schedules))
     inputs = {declared.name: declared for declared in spec.declared_inputs}
     for name in islice((name for name in values if name not in inputs), PROBLEMS_MAX):
-        problems.add(f"{path}.{name}", "is not a known field", one_of(name, sorted(inputs)))
+        hint = one_of(name, sorted(inputs)) if inputs else "declare it under inputs"
+        problems.add(f"{path}.{name}", "is not a known field", hint)
     return {
         name: _value(declared, values[name], f"{path}.{name}", problems)
         for name, declared in inputs.items()

@@ -180,7 +180,7 @@ def test_a_condition_reads_metrics_which_are_kept_if_it_fails(condition, error):
         (["n"], "does not map"),
         ({"cpu_ms": "1"}, "measures cpu_ms itself"),
         ({"n": "metrics.n"}, "undeclared reference"),
-        ({"n": {"regex": "(a)"}}, "unknown key"),
+        ({"n": {"regex": "(a)"}}, "regex: is not a known field"),
         ({"n": {"pattern": r"\d+"}}, "exactly one group"),
         ({"n": {"pattern": r"(?<=a)(\d+)"}}, "not a supported"),
     ],
@@ -213,8 +213,8 @@ def test_goals_share_the_field_with_sources_and_survive_a_round_trip():
         ({"at_least": "80%"}, "not a number"),
         ({"at_least": float("nan")}, "not a number"),
         ({"at_least": 2, "at_most": 1}, "greater than"),
-        ({"better": "up"}, "not a direction"),
-        ({"min": 1}, "unknown key 'min'"),
+        ({"better": "up"}, "one of higher, lower, neither"),
+        ({"min": 1}, "min: is not a known field"),
     ],
 )
 def test_a_wrong_goal_is_refused(goal, reason):

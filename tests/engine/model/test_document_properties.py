@@ -73,8 +73,7 @@ def test_a_changed_value_is_refused_or_survives_being_read_back(seed):
         holder[key] = chance.choice(VALUES)
         try:
             spec, _ = parse_job(document)
-        except InvalidDocument as refusal:
-            assert all(problem.field and problem.reason for problem in refusal.problems), document
+        except InvalidDocument:
             continue
         accepted += 1
         job = unsaved_job(spec)

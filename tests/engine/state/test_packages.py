@@ -17,7 +17,7 @@ from tests.kit.jobs import Log, new_job
 def test_extensions_installed_on_some_nodes_do_not_change_decisions(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("engine.model.jobs.target_document.TYPES", ("http", "morse"))
+    monkeypatch.setattr("engine.model.jobs.target_fields.TYPES", ("http", "morse"))
 
     @kind("robot", plural="robots")
     class Robot(Spec):

@@ -215,9 +215,9 @@ def test_a_token_in_a_command_s_header_is_hidden_wherever_its_login_repeats_it(
         ('echo "$T"', "output"),
         ("""echo "{\\"t\\": \\"$T\\", \\"user\\": \\"reporting\\"}" """, "output.t"),
         ('echo "t=$T" >> $CHRONOS_OUTPUT', "outputs.t"),
-        ('echo "$T"; echo disk full; exit 1', "output.t"),
+        ("""echo "{\\"t\\": \\"$T\\", \\"user\\": \\"reporting\\"}" """, "output"),
     ],
-    ids=["text", "field", "named", "failed"],
+    ids=["text", "field", "named", "whole"],
 )
 def test_a_login_s_file_with_its_token_is_not_stored(run_steps, node, labels, line, read, tmp_path):
     files = 'echo "got $T" > $CHRONOS_FILES/session; echo reporting > $CHRONOS_FILES/user'
@@ -231,14 +231,45 @@ def test_a_login_s_file_with_its_token_is_not_stored(run_steps, node, labels, li
     assert "x9Kq2LmP7vRt4Wz1" not in json.dumps([steps, run])
 
 
-@pytest.mark.parametrize("name", ["token", "accessToken", "api_key"])
-def test_a_token_is_hidden_in_an_output_that_is_passed_whole(run_steps, node, name, tmp_path):
-    received = tmp_path / "received"
-    line = f"""echo "{{\\"data\\": {{\\"{name}\\": \\"$(echo n3k0t-nig0l | rev)\\"}}}}" """
-    steps = run_steps(login=script(line), use=reader("steps.login.output", received))
-    assert json.loads(received.read_text()) == {"data": {name: "l0gin-t0k3n"}}
-    runs = [node.request("GET", f"/api/v1/executions/{s['execution_id']}") for s in steps.values()]
-    assert "l0gin-t0k3n" not in json.dumps([steps, runs])
+@on_each_machine
+def test_a_login_that_fails_before_it_returns_its_token_stores_no_file(run_steps, node, labels):
+    line = "echo 1zW4tRv7PmL2qK9x | rev > $CHRONOS_FILES/session; echo no such field; exit 1"
+    steps = run_steps(
+        login=script(line, labels), use=script("true", API_TOKEN="${{ steps.login.output }}")
+    )
+    path = f"/api/v1/executions/{steps['login']['execution_id']}"
+    assert node.request("GET", f"{path}/files")["files"] == []
+    assert node.request("GET", path)["error"] == "exit status 1"
+
+
+@on_each_machine
+@pytest.mark.parametrize(
+    ("printed", "read"),
+    [
+        ('{"data": {"accessToken": "%s"}}', "output"),
+        ('{"token": {"value": "%s", "user": "reporting"}}', "output"),
+        ("token=%s", "outputs"),
+    ],
+    ids=["field", "object", "named"],
+)
+def test_a_token_is_hidden_in_an_output_that_is_passed_whole(
+    run_steps, node, labels, printed, read, tmp_path
+):
+    received, project = tmp_path / "received", Project(tmp_path, node)
+    line = f"printf '{printed}' $(echo 1zW4tRv7PmL2qK9x | rev)"
+    line += " >> $CHRONOS_OUTPUT" if read == "outputs" else ""
+    steps = run_steps(login=script(line, labels), use=reader(f"steps.login.{read}", received))
+    assert "x9Kq2LmP7vRt4Wz1" in received.read_text()
+    runs = [step["execution_id"] for step in steps.values()]
+    shown = [node.request("GET", f"/api/v1/executions/{run}") for run in runs]
+    log = project.ctl("run", "logs", steps["login"]["execution_id"]).stdout
+    assert "x9Kq2LmP7vRt4Wz1" not in json.dumps([steps, shown, log])
+
+
+def test_a_token_that_is_passed_whole_is_not_stored_in_a_file(run_steps, node, tmp_path):
+    line = """printf '{"token": "%s"}' $(echo n3k0t-nig0l | rev) | tee $CHRONOS_FILES/r.json"""
+    steps = run_steps(login=script(line), use=reader("steps.login.output", tmp_path / "received"))
+    assert "r.json was not stored" in steps["login"]["error"]
 
 
 @pytest.mark.parametrize(("name", "variable"), [("resume_token", "FROM"), ("path", "S3_KEY")])

@@ -70,7 +70,12 @@ class ContainerRun(RemoteWork):
     def _open_log(self, env: tuple[str, ...]) -> None:
         actual = dict(entry.partition("=")[::2] for entry in env)
         self._secrets = tuple(self.secrets(self._options.env, actual))
-        self._output = Output(self._options.output, self._log_writer, self._secrets)
+        self._output = Output(
+            self._options.output,
+            self._log_writer,
+            self._secrets,
+            hides_tokens=self.request.execution.captures_output,
+        )
         self._log = RemoteLog(self._output)
 
     async def find(self) -> bool:

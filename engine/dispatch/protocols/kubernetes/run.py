@@ -72,7 +72,12 @@ class KubernetesRun(RemoteWork):
         options = self._options
         written = environment_of(options.manifest and template_in(options.manifest), options.env)
         self._secrets = tuple(self.secrets(written, environment_of(job, {})))
-        self._output = Output(options.output, self._log, self._secrets)
+        self._output = Output(
+            options.output,
+            self._log,
+            self._secrets,
+            hides_tokens=self.request.execution.captures_output,
+        )
         self._logs = PodLogs(self._cluster, f"{self._core}/pods", self.request, self._output)
 
     # ---- finding and starting --------------------------------------------------------------------
