@@ -161,7 +161,7 @@ HELD_OUT = [
         "worker-lacks-program",
         "machine",
         NEW_WORKER,
-        error="csvpack: not found",
+        error="csvpack: command not found",
         project=edited(
             JOB,
             Edit(

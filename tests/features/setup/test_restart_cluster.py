@@ -56,6 +56,7 @@ def test_a_restart_stops_at_a_node_that_is_down_or_would_not_start(nodes):
 def test_one_alarm_follows_if_no_node_restarts(nodes):
     first, second, _ = nodes
     control(first, "settings set cluster.absence_alarm=1s --restart")
+    wait_for(lambda: not restart_alarms(second))  # that restart may outlast the new delay
     assert "chronosctl cluster restart" in control(first, "settings set cluster.memory_limit=2GiB")
     assert not restart_alarms(second)
     (message,) = wait_for(lambda: restart_alarms(second))
