@@ -107,6 +107,14 @@ until [ -e finish ]; do n=$((n + 1)); echo $n; echo $n >> numbers; sleep 1; done
         log = f"chronosctl run logs {self._name} 2>/dev/null"
         poll(lambda: self._client.run(log).stdout == self.numbers())
 
+    def finish_second_attempt(self):
+        """End the command once it has started again, and return its run with both attempts."""
+        wait_for(lambda: (self._folder / "starts").read_text() == "start\n" * 2)
+        (self._folder / "finish").touch()
+        poll(lambda: '"success"' in self.runs())
+        (run,) = json.loads(self.runs())
+        return self._client.output(f"chronosctl run show {run['id']} -o json")
+
 
 def wait_until_healthy(machine):
     """Wait until the machine's node serves requests, or asks for a login."""
@@ -157,7 +165,7 @@ def test_a_server_is_installed_rebooted_and_backed_up(shared, wheel, tmp_path):
         assert shutdown.index("Stopped chronos-worker") < shutdown.index("Stopping chronos.service")
         assert "Failed with result" not in shutdown
         wait_until_healthy(server)
-        poll(lambda: "its machine was shut down" in counter.runs())
+        assert "its machine was shut down" in counter.finish_second_attempt()
         assert run_command(server, "db1", "echo back") == "back"
 
         # The directory is newer than the node's sandbox.
