@@ -12,30 +12,51 @@ from engine.model.runs.masking import SEARCHED_MAX, Path, paths_below
 from engine.model.workflows.step_output import NestedTooDeeply, parse_output
 from engine.model.workflows.workflow import is_step
 
-UNKNOWN_CREDENTIAL: Final = (
-    "its files are not stored, because they may have a credential that it did not return"
-)
+_NOT_RETURNED: Final = "they may have a credential that it did not return"
 
 
-def returned_credentials(order: Order, output: str, named: Mapping[str, str]) -> list[str] | None:
-    """Return the credentials in a step's outputs, or None if the expected ones are missing."""
-    paths = order.credential_paths
-    if not (paths or is_step(order.job_id)):
+class UnknownCredentials(Exception):
+    """A step's files cannot be searched for its credentials, so none of them may be stored."""
+
+    def __init__(self, cause: str):
+        super().__init__(f"its files are not stored, because {cause}")
+
+
+def returned_credentials(
+    order: Order, output: str, named: Mapping[str, str], *, has_succeeded: bool
+) -> list[str]:
+    """Return the credentials in a step's outputs.
+
+    Raises:
+        UnknownCredentials: the expected ones are missing, or there are too many.
+    """
+    if not (order.credential_paths or is_step(order.job_id)):
         return []
     texts = [token for _, token in token_fields(output)]
     texts += [value for name, value in named.items() if is_token_name(name)]
-    if paths:
-        try:
-            declared = [*_values_at({"output": parse_output(output), "outputs": named}, paths)]
-        except NestedTooDeeply:
-            return None
-        if not declared:
-            return None
-        for value in declared:
-            # A whole response also has harmless values, and a text may begin with `Bearer`.
-            texts += [value] if isinstance(value, str) else []
-            texts += generated_words(str(value))
-    return [text for text in dict.fromkeys(texts) if len(text) >= TOKEN_LENGTH_MIN][:SEARCHED_MAX]
+    if order.credential_paths:
+        if not has_succeeded:  # it may have printed an error in the place of its token
+            raise UnknownCredentials(_NOT_RETURNED)
+        texts += _declared_texts(output, named, order.credential_paths)
+    searched = [text for text in dict.fromkeys(texts) if len(text) >= TOKEN_LENGTH_MIN]
+    if len(searched) > SEARCHED_MAX:
+        raise UnknownCredentials(
+            f"it returned more than {SEARCHED_MAX} credentials to search them for; "
+            "write the files in another step"
+        )
+    return searched
+
+
+def _declared_texts(output: str, named: Mapping[str, str], paths: Collection[Path]) -> list[str]:
+    try:
+        values = [*_values_at({"output": parse_output(output), "outputs": named}, paths)]
+    except NestedTooDeeply:
+        values = []
+    if not values:
+        raise UnknownCredentials(_NOT_RETURNED)
+    texts = [value for value in values if isinstance(value, str)]
+    # A whole response also has harmless values, and a text may begin with `Bearer`.
+    return texts + [word for value in values for word in generated_words(str(value))]
 
 
 def _values_at(value: Any, paths: Collection[Path]) -> Iterator[Any]:

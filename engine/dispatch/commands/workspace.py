@@ -20,7 +20,7 @@ from engine.dispatch.commands.environments import Environments
 from engine.dispatch.commands.launch import Account, Mount, Refused, own_account, with_search_path
 from engine.dispatch.commands.order import Order, Ran, UpstreamFile
 from engine.dispatch.commands.outages import despite_outages
-from engine.dispatch.commands.returned_credentials import UNKNOWN_CREDENTIAL, returned_credentials
+from engine.dispatch.commands.returned_credentials import UnknownCredentials, returned_credentials
 from engine.dispatch.commands.work_area import WorkArea, hand_over, place_of, remove_tree
 from engine.dispatch.secrets.redactor import redact
 from engine.files.code_archive import import_folders, lock_of, open_archive
@@ -256,10 +256,13 @@ class Workspace:
         has_folder = order.folder is not None and CODE_VARIABLE in self._variables
         if not (has_results or has_folder):
             return ran
-        returned = returned_credentials(order, ran.step_output, report.outputs)
-        has_failed = ran.exit_status not in order.options.get("success_codes", (0,))
-        if returned is None or (order.credential_paths and has_failed):
-            return ran.unstored(UNKNOWN_CREDENTIAL)
+        has_succeeded = ran.exit_status in order.options.get("success_codes", (0,))
+        try:
+            returned = returned_credentials(
+                order, ran.step_output, report.outputs, has_succeeded=has_succeeded
+            )
+        except UnknownCredentials as reason:
+            return ran.unstored(str(reason))
         secrets = (*order.redacted_texts, *returned)
         if has_results:
             ran = await asyncio.to_thread(self._with_results, ran, secrets, saver(Area.FILES))

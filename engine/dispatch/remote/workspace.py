@@ -22,7 +22,7 @@ from engine.dispatch.commands.folder_start import FolderStart
 from engine.dispatch.commands.launch import Refused
 from engine.dispatch.commands.order import Ran, UpstreamFile, order_of
 from engine.dispatch.commands.output_file import with_output_file
-from engine.dispatch.commands.returned_credentials import UNKNOWN_CREDENTIAL, returned_credentials
+from engine.dispatch.commands.returned_credentials import UnknownCredentials, returned_credentials
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.commands.workspace import check_upstream, unavailable, with_absent_upstream
 from engine.dispatch.dispatcher import Request
@@ -176,21 +176,30 @@ class RemoteWorkspace:
     # ---- after the command -----------------------------------------------------------------------
 
     async def store(
-        self, fetch_archive: Callable[[], AsyncGenerator[bytes]], secrets: Sequence[str]
+        self,
+        fetch_archive: Callable[[], AsyncGenerator[bytes]],
+        secrets: Sequence[str],
+        *,
+        has_succeeded: bool,
     ) -> None:
         """Store the archive of the results on the nodes, and set `results`."""
         read = self._read_with_folder if self._keeps_folder else self._read
         results = await read(fetch_archive(), secrets, secrets)
         if results.report.files or results.folder:
             # An archive has the outputs after the files, so those of a login are read again.
-            returned = returned_credentials(
-                self._order, results.step_output, results.report.outputs
-            )
-            if returned is None:
+            try:
+                returned = returned_credentials(
+                    self._order,
+                    results.step_output,
+                    results.report.outputs,
+                    has_succeeded=has_succeeded,
+                )
+            except UnknownCredentials as reason:
                 report = structs.replace(results.report, files=())
-                results = Results(report=report, storage_error=UNKNOWN_CREDENTIAL)
-            elif returned:
-                results = await read(fetch_archive(), secrets, (*secrets, *returned))
+                results = Results(report=report, problem=results.problem, storage_error=str(reason))
+            else:
+                if returned:
+                    results = await read(fetch_archive(), secrets, (*secrets, *returned))
         self.results = await self._published(results)
 
     async def _read_with_folder(

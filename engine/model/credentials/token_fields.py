@@ -9,17 +9,25 @@ from engine.model.credentials.recognition import generated_words, is_token_name
 from engine.model.credentials.redaction import HIDDEN
 
 TOKEN_LENGTH_MIN: Final = 8
-"""A shorter text under the name of a token is a word or a symbol, such as `USDC`."""
+"""A shorter text that is only called `token` is a word or a symbol, such as `USDC`."""
 _FIELD: Final = re.compile(
     r'"(?P<name>[\w-]{0,9}(?i:token|key|secret|jwt|password))"\s{0,20}:\s{0,20}'
-    rf'(?:"(?P<text>[^"\s]{{{TOKEN_LENGTH_MIN},}})"|(?P<object>\{{[^{{}}]{{0,4000}}\}}))'
+    r'(?:"(?P<text>[^"\s]+)"|(?P<object>\{[^{}]{0,4000}\}))'
 )
 
 
+def is_token(name: str, value: str) -> bool:
+    """Return whether a field's name and length show that it has the result of a login.
+
+    >>> is_token("access_token", "a1"), is_token("token", "USDC"), is_token("token", "l0gin-t0k3n")
+    (True, False, True)
+    """
+    return is_token_name(name) and (name.lower() != "token" or len(value) >= TOKEN_LENGTH_MIN)
+
+
 def _tokens(field: re.Match[str]) -> list[str]:
-    if not is_token_name(field["name"]):
-        return []
-    return [field["text"]] if field["text"] else generated_words(field["object"])
+    values = [field["text"]] if field["text"] else generated_words(field["object"])
+    return [value for value in values if is_token(field["name"], value)]
 
 
 def token_fields(text: str) -> list[tuple[str, str]]:
@@ -39,9 +47,9 @@ def without_tokens(text: str) -> str:
     """
 
     def hidden(field: re.Match[str]) -> str:
-        shown = field[0]
+        name, colon, value = field[0].partition(":")
         for token in _tokens(field):
-            shown = shown.replace(token, HIDDEN)
-        return shown
+            value = value.replace(token, HIDDEN)
+        return name + colon + value
 
     return _FIELD.sub(hidden, text)

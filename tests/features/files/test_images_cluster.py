@@ -231,22 +231,27 @@ def test_a_file_that_cannot_be_stored_fails_the_run(project, engine):
 
 
 @each_engine
-def test_a_login_s_file_with_its_token_is_not_stored(project, engine):
+@pytest.mark.parametrize(
+    ("ending", "stored"),
+    [("echo $T", {"user": b"ann\n"}), ("echo the server is down; exit 1", {})],
+    ids=["succeeds", "fails"],
+)
+def test_a_login_s_file_with_its_token_is_not_stored(project, engine, ending, stored):
     files = 'echo $T > "$CHRONOS_FILES/session"; echo ann > "$CHRONOS_FILES/user"'
-    login = {"run": f"T=l0gin-$((6 * 7))-t0k3n; {files}; echo $T", "image": IMAGE}
+    login = {"run": f"T=l0gin-$((6 * 7))-t0k3n; {files}; {ending}", "image": IMAGE}
     login |= CONNECTIONS["container"] if engine == "container" else {"connection": engine}
     use = {"run": "true", "env": {"API_TOKEN": "${{ steps.login.output }}"}}
     nodes = {
         "login": {"type": engine, "config": login},
         "use": {"type": "script", "config": use},
     }
-    name = f"login-{engine}"
+    name = f"login-{engine}-{len(stored)}"
     project.write({"word": ""})
     project.apply(
         {"kind": "workflow", "name": name, "code": ".", "nodes": nodes, "edges": ["login -> use"]}
     )
     assert project.run(name)["status"] == "failed"
-    assert project.files(project.latest(f"{name}.login")) == {"user": b"ann\n"}
+    assert project.files(project.latest(f"{name}.login")) == stored
 
 
 @each_engine

@@ -272,6 +272,19 @@ def test_a_token_that_is_passed_whole_is_not_stored_in_a_file(run_steps, node, t
     assert "r.json was not stored" in steps["login"]["error"]
 
 
+def test_a_short_access_token_is_hidden_too(run_steps, tmp_path):
+    login = script("""printf '{"access_token": "%s"}' $(echo 7q-zX | rev)""")
+    steps = run_steps(login=login, use=reader("steps.login.output", tmp_path / "received"))
+    assert "Xz-q7" in (tmp_path / "received").read_text()
+    assert "Xz-q7" not in json.dumps(steps)
+
+
+def test_files_are_not_stored_if_there_are_too_many_tokens_to_search_for(run_steps, tmp_path):
+    line = """seq -f '{"token": "l0gin-t0k3n-%g"}' 201; echo l0gin-t0k3n-201 > $CHRONOS_FILES/t"""
+    steps = run_steps(login=script(line), use=reader("steps.login.output", tmp_path / "received"))
+    assert "returned more than 200 credentials" in steps["login"]["error"]
+
+
 @pytest.mark.parametrize(("name", "variable"), [("resume_token", "FROM"), ("path", "S3_KEY")])
 def test_a_step_with_an_ordinary_output_keeps_its_log(run_steps, node, name, variable, tmp_path):
     steps = run_steps(

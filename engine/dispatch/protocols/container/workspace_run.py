@@ -58,8 +58,10 @@ class WorkspaceRun(ContainerRun):
 
     async def fetch_files(self) -> None:
         fetch_archive = partial(self._engine.copy_out, self.name, f"{ROOT}/{RESULTS}")
+        container = self._container  # after a timeout, this is from when it was running
+        has_succeeded = bool(container and container.has_ended and self._is_success(container))
         try:
-            await self.workspace.store(fetch_archive, self._secrets)
+            await self.workspace.store(fetch_archive, self._secrets, has_succeeded=has_succeeded)
         except Refused as refusal:
             if refusal.status == HTTPStatus.INTERNAL_SERVER_ERROR:  # it may still be cleaning up
                 raise ConnectionError(str(refusal)) from None

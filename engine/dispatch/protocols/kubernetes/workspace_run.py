@@ -160,7 +160,11 @@ class WorkspaceRun(KubernetesRun):
             raise Refusal("its pod was ended before that")
         script = workspace_pod.pack_script(may_change=may_change)
         try:
-            await self.workspace.store(lambda: self._run(script), self._secrets)
+            await self.workspace.store(
+                lambda: self._run(script),
+                self._secrets,
+                has_succeeded=self._exits.get(self._main) == 0,
+            )
         except Refusal as refusal:
             # An earlier leader may just have released the pod, which the next try then sees.
             await self._wait_for_change()
