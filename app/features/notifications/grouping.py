@@ -262,7 +262,6 @@ class Grouper:
         group, incident = _group(alert), self._open[member.identity.key]
         if incident.namespace not in ("", alert.namespace):
             return False
-        is_of_earlier_release = incident.stored is not None and not incident.stored.first_us
         # A workflow's failure that is read again from the history does not have its failed step.
         is_same_run = bool(alert.job and alert.job.spec.is_workflow) and member.fire_us == alert.at
         # A web server that is down varies between 502, 503, 504 and no response.
@@ -270,7 +269,7 @@ class Grouper:
         cause = group.outage if group.outage and is_http else group.problem
         has_same_cause = member.identity.is_case_of(cause)
         is_still_late = alert.kind is AlertKind.NOT_DONE
-        return has_same_cause or is_of_earlier_release or is_same_run or is_still_late
+        return has_same_cause or is_same_run or is_still_late
 
     def _identity_of_cause(self, alert: Alert) -> IncidentIdentity:
         """Return the incident that a job joins or opens for an alert's cause."""

@@ -155,7 +155,6 @@ class MessageRenderer:
             command=f"ack {incident.id}" if has_slack else "",
             output=layout.output,
             job_name="" if self._is_success else job_name_of(self._view, incident),
-            predates_keys=not (incident.first_us or self._is_success),
             recipients=tuple(mail_to.replace(",", " ").split()),
             links=tuple(url for _, url in layout.links),
             attachments=files,

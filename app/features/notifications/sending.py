@@ -76,7 +76,6 @@ class NotificationContent(NamedTuple):
         links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
             come from users and targets and must be escaped.
         is_test: whether a user is testing the channel.
-        predates_keys: an earlier release opened the incident, without giving Apprise its ID.
         attachments: files for the channels that can carry them.
         html: `text` as an HTML document, or "".
         recipients: replace those of an email channel. A name without a domain stands for them.
@@ -97,7 +96,6 @@ class NotificationContent(NamedTuple):
     is_test: bool = False
     attachments: tuple[Attachment, ...] = ()
     html: str = ""
-    predates_keys: bool = False
     recipients: tuple[str, ...] = ()
 
     @property

@@ -11,7 +11,6 @@ from msgspec import structs
 
 from app.features.notifications import FEATURE
 from app.features.notifications.alertmanager_resender import AlertmanagerResender
-from app.features.notifications.channels.alertmanager import BATCH_MAX
 from app.features.notifications.sending import Undelivered, backend_for
 from engine.model.incident import NotificationReason
 from engine.state.messages.cluster import ClaimLeadership
@@ -101,7 +100,7 @@ async def leader(api_node, client, alertmanager):
 @pytest.mark.delivery
 async def test_open_incidents_fire_again_after_a_restart_however_old(leader, alertmanager):
     old = {"opened_us": leader.now - 40 * DAY, "job_name": "default/a"}
-    records = [leader.record(incident(id=f"inc_{n}", **old)) for n in range(BATCH_MAX + 1)]
+    records = [leader.record(incident(id=f"inc_{n}", **old)) for n in range(21)]
     leader.send(records[0])
     (labels,) = alertmanager.labels()
     assert labels == {"alertname": "Chronos_failed", "incident": "inc_0", "job_name": "default/a"}
@@ -115,19 +114,6 @@ async def test_open_incidents_fire_again_after_a_restart_however_old(leader, ale
     await leader.resend()
     assert labels not in alertmanager.labels()
     assert len(alertmanager.labels()) == len(records) - 1
-
-
-@pytest.mark.external
-async def test_an_alert_of_an_earlier_release_keeps_its_labels_until_it_ends(leader, alertmanager):
-    """That release labelled the alert with the first job, and a second job has joined since."""
-    labels = {"alertname": "Chronos_failed", "incident": "inc_1", "job_name": "default/a"}
-    period = {"startsAt": "2026-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z"}
-    HTTP.post(f"{alertmanager.url}/api/v2/alerts", json=[{"labels": labels, **period}])
-    shared = leader.record(incident(key="failed:host", jobs=("job_a", "job_b"), jobs_total=2))
-    await leader.resend()
-    assert alertmanager.labels() == [labels]
-    leader.send(leader.record(shared, NotificationReason.RESOLVED, resolved_us=leader.now))
-    assert alertmanager.labels() == []
 
 
 @pytest.mark.external

@@ -90,9 +90,3 @@ def test_a_notice_is_never_sent_as_a_resolution(sent):
         apprise.send(f"ilert://{KEY}", NOTICE)
     apprise.send(f"splunk://ops@{KEY}", NOTICE)
     assert [json.loads(request.body)["message_type"] for request in sent] == ["INFO"]
-
-
-def test_an_alert_from_before_an_upgrade_is_closed_under_its_former_key(sent):
-    apprise.send(f"splunk://ops@{KEY}", RESOLVED_NOTE._replace(predates_keys=True))
-    (body,) = (json.loads(request.body) for request in sent)
-    assert (body["message_type"], "inc_1" in body["entity_id"]) == ("RECOVERY", False)

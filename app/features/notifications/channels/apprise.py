@@ -142,7 +142,7 @@ def takes_attachments(scheme: str) -> bool:
 def _calls(address: str, note: NotificationContent) -> list[tuple[str, str]]:
     """Return the addresses and Apprise's message types that carry out a notification."""
     service = on_call_service(address)
-    if service is None or (service.key and note.predates_keys and not note.is_test):
+    if service is None:
         return [(address, "success" if note.news is NotificationReason.RESOLVED else "failure")]
     closing = []
     if service.key:  # of two parameters with one name, Apprise uses the last
