@@ -37,6 +37,7 @@ from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document
 from engine.model.runs.report import BUILT_IN_METRICS
+from engine.state.migrations.crontab_origins import with_crontab_origin
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -122,7 +123,7 @@ class Queries(RunQueries):
             {
                 "job_id": row[0],
                 "version": row[1],
-                "config": recorded_document(orjson.loads(row[2])),
+                "config": with_crontab_origin(recorded_document(orjson.loads(row[2]))),
                 "created_at": rfc3339(row[3]),
                 "created_by": row[4],
                 "comment": row[5],

@@ -16,6 +16,7 @@ from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.model.jobs.target_document import recorded_document
+from engine.state.migrations.crontab_origins import with_crontab_origin
 
 VERSIONS_MAX: Final = 20_000
 
@@ -90,7 +91,7 @@ def version_configs(
         return {}
     parameters = {"jobs": [job for job, _ in wanted], "versions": [number for _, number in wanted]}
     return {
-        (job, number): recorded_document(orjson.loads(config))
+        (job, number): with_crontab_origin(recorded_document(orjson.loads(config)))
         for job, number, config in fetch_all(history, sql("version_configs"), parameters)
     }
 

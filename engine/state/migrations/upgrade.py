@@ -5,6 +5,7 @@ from __future__ import annotations
 from engine.state.levels import Rules
 from engine.state.migrations.compatibility import remove_compatibility
 from engine.state.migrations.conversion import convert_records
+from engine.state.migrations.crontab_origins import add_crontab_origins
 from engine.state.migrations.fleet_pushes import convert_pushes
 from engine.state.migrations.former_defaults import write_former_defaults
 from engine.state.migrations.former_queries import save_former_queries
@@ -32,6 +33,7 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
         save_former_queries(state)
         convert_incidents(state)
         convert_pushes(state)
+        add_crontab_origins(state)
         state.unredacted_until_us = state.now if state.jobs else 0
     if rules.has_one_table_of_defaults and not state.has_explicit_defaults:
         write_former_defaults(state)

@@ -11,6 +11,7 @@ import httpx
 import pytest
 
 from app.config.machine import machine_timezone
+from engine.state.migrations.crontab_origins import with_crontab_origin
 from tests.kit.features.crontabs import jobs, write
 from tests.kit.fixtures.cli import Run
 
@@ -174,7 +175,7 @@ def test_the_api_recognizes_what_the_command_imported(run: Run, served, tmp_path
 
 
 def released_job(run: Run, name: str, description: str, target: dict[str, Any]) -> None:
-    """Create a job as release 0.1.2 imported it, with the defaults that the upgrade wrote."""
+    """Create a job as release 0.1.2 imported it, with what the upgrade has added."""
     command = {
         "dispatch": {"type": "command", "command": target | {"shell": "/bin/sh"}},
         "guarantee": "at_most_once",
@@ -192,6 +193,7 @@ def released_job(run: Run, name: str, description: str, target: dict[str, Any]) 
         "tags": {"source": "crontab"},
         **(target if "webhook" in target else command),
     }
+    document = with_crontab_origin(document)
     assert run("job", "apply", "-f", "-", stdin=json.dumps(document)).exit_code == 0
 
 

@@ -54,7 +54,7 @@ _TIMING_ATTRIBUTES: Final = {
     "ends_at": "ends_us",
 }
 """The `JobSpec` attribute for each document field that determines the fire times."""
-_RECORD_PATHS: Final = {("description",), *(("tags", name) for name in ORIGIN_TAGS)}
+_ORIGIN_PATHS: Final = {("tags", name) for name in ORIGIN_TAGS}
 _TIMES_NEED_ID: Final = "its exact fire times derive from its job ID: see the job after the import"
 
 Outcome = Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
@@ -416,9 +416,9 @@ def _classify(
             overwrite=present.overwrite,
             has_place=present.has_placement,
         )
-        # Recording the origin of a job from an earlier release is not a change in the source.
+        # Completing the record of a job's origin is not a change in the source.
         paths = {change.path for change in reimport.changes}
-        is_changed = paths - _RECORD_PATHS if ("tags", ORIGIN) in paths else paths
+        is_changed = paths - {*_ORIGIN_PATHS, ("description",)} if paths & _ORIGIN_PATHS else paths
         outcome: Outcome = CONFLICT if reimport.conflicts else CHANGED if is_changed else KNOWN
         kept_note = (
             f"these edits made in Chronos are kept: {', '.join(reimport.local_changes)}"

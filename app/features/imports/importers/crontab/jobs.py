@@ -248,7 +248,7 @@ class Converter:
         old = JobLine.of(before) if before else None
         if old and not (options.path or self.options.place.connection):
             job = _with_cron_variables(job, old.cron_variables)
-        return job if options.upgrade else _with_former_behavior(job, before)
+        return job if options.upgrade else _waiting_for_worker(job, before)
 
     def _cron_fields(self, entry: Entry) -> Document:
         """Return the fields with which a command behaves as under cron, and mails its output."""
@@ -391,11 +391,11 @@ def _with_cron_variables(job: Document, variables: dict[str, str]) -> Document:
     }
 
 
-def _with_former_behavior(job: Document, before: Document | None) -> Document:
-    """Keep what scripts that were written for earlier releases may rely on.
+def _waiting_for_worker(job: Document, before: Document | None) -> Document:
+    """Return a job as it is imported without `--as-cron`.
 
-    A job that such a release imported gets neither `as_cron` nor `mail_output`. A new one waits for
-    its worker, because a machine that starts on demand looks the same as one that reboots.
+    An existing job does not gain `as_cron` or `mail_output`. A new one waits for its worker,
+    because a machine that starts on demand looks the same as one that reboots.
     """
     added = ("as_cron", "mail_output")
     if before and not any(map(before.get, added)):

@@ -11,25 +11,20 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
-from typing import Final
 
 from app.features.imports.importers.crontab.file_kinds import read_path
 from app.features.imports.importers.crontab.origins import (
     ANY,
     STDIN,
     UNNAMED,
-    USER_TAG,
     JobLine,
     comment_of,
-    host_of,
     recorded_line,
+    url_host,
 )
 from app.features.imports.importers.importer import ORIGIN_TAGS, Matches, Origin, Scope, SourceJob
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Document, Job
-
-_ONCE_LEFT_OUT: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY", "CRON_TZ", "USER", "LOGNAME")
-"""Variables that a job without origin tags does not pass to its command."""
 
 
 def match_lines(
@@ -44,7 +39,7 @@ def match_lines(
     imported = {
         job_id: line
         for job_id, job in earlier.items()
-        if (line := JobLine.of(job)) and (scope.host in (ANY, line.origin.host) or line.is_legacy)
+        if (line := JobLine.of(job)) and _may_be_equal(scope.host, line.origin.host)
     }
     matcher = _Matcher(dict(enumerate(lines)), dict(imported))
     matcher.pair_all()
@@ -116,13 +111,9 @@ class _Matcher:
         """Pair unchanged lines first, then those with new variables, and then edited ones."""
         self._pair(lambda line: (line.origin.file, line.work()), lambda *_: True)
         self._pair(JobLine.work, _may_be_copy)
-        self._pair(
-            lambda line: line.work(without=_ONCE_LEFT_OUT),
-            lambda new, old: old.is_legacy and _may_be_copy(new, old),
-        )
         self._recognize_rescheduled()
         self._pair(lambda line: (_file_name(line.origin), line.text), self._has_new_variables)
-        self._pair(lambda line: line.text, _may_be_legacy_request)
+        self._pair(lambda line: line.text, _is_request_of_unknown_host)
         self._pair(
             lambda line: (_file_name(line.origin), line.command), self._is_edit, needs_all=True
         )
@@ -191,8 +182,7 @@ class _Matcher:
         return self._is_same_crontab(new, old) or (is_piped and new.run in ("", old.run))
 
     def _is_edit(self, new: JobLine, old: JobLine) -> bool:
-        has_host = not (old.is_legacy and old.is_request)
-        return bool(new.job) and has_host and self._is_same_crontab(new, old)
+        return bool(new.job) and old.origin.host != ANY and self._is_same_crontab(new, old)
 
     def _has_new_arguments(self, new: JobLine, old: JobLine) -> bool:
         """Require a file's name, because two crontabs can share all lines but this one."""
@@ -207,26 +197,15 @@ def _has_same_name(files: set[str]) -> bool:
     return STDIN not in files and (len(files) == 1 or files <= {*UNNAMED})
 
 
+def _may_be_equal(first: str, second: str) -> bool:
+    return first == second or ANY in (first, second)
+
+
 def _has_same_owner(new: JobLine, old: JobLine) -> bool:
     """Return whether two lines on the import's host belong to the same user."""
-    if not old.is_legacy:
-        return new.origin.user == old.origin.user
-    if old.is_request:  # it does not say which machine the line came from
-        return not new.is_request or host_of(new.job) == old.origin.host
-    has_column = USER_TAG in new.job.get("tags", {})
-    return new.origin.host in (ANY, old.origin.host) and (
-        has_column or _is_legacy_owner(new.origin, old)
-    )
-
-
-def _is_legacy_owner(new: Origin, old: JobLine) -> bool:
-    """Return whether a job of an earlier release belongs to a crontab's owner.
-
-    Those releases ignored the user that a file is named after.
-    """
-    return new.user == old.origin.user or (
-        not old.origin.user and _file_name(old.origin) == new.user
-    )
+    if old.origin.host == ANY and old.is_request and new.is_request:  # only the URLs tell
+        return url_host(new.job["webhook"]["url"]) == url_host(old.job["webhook"]["url"])
+    return old.origin.user in (ANY, new.origin.user)
 
 
 def _file_name(origin: Origin) -> str:
@@ -248,22 +227,15 @@ def _may_be_copy(new: JobLine, old: JobLine) -> bool:
     return (is_unnamed or _file_name(new.origin) == _file_name(old.origin)) and not has_hidden_part
 
 
-def _may_be_legacy_request(new: JobLine, old: JobLine) -> bool:
-    """Return whether an earlier release may have turned this line into an HTTP job."""
+def _is_request_of_unknown_host(new: JobLine, old: JobLine) -> bool:
     is_related = _may_be_same_file(new.origin, old.origin) or _may_be_copy(new, old)
-    return old.is_legacy and old.is_request and is_related
+    return old.origin.host == ANY and is_related
 
 
 def _was_read(line: JobLine, files: Sequence[Origin]) -> bool:
     """Return whether an imported line's crontab is one of the files."""
-    has_column = USER_TAG in line.job["tags"]
     return any(
-        _may_be_same_file(file, line.origin)
-        and (
-            (has_column or _is_legacy_owner(file, line))
-            if line.is_legacy
-            else file.user == line.origin.user
-        )
+        _may_be_same_file(file, line.origin) and line.origin.user in (ANY, file.user)
         for file in files
     )
 
@@ -283,7 +255,7 @@ def _with_record(new: JobLine, old: JobLine) -> Document:
     job = dict(new.job)
     if comment_of(job) == comment_of(old.job):
         job["description"] = old.job["description"]
-    has_better_origin = old.is_legacy or (
+    has_better_origin = ANY in old.origin or (
         old.origin.file in UNNAMED and read_path(new.origin.file).kind
     )
     if new.origin.host == ANY or not has_better_origin:

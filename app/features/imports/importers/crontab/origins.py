@@ -1,14 +1,12 @@
 """Records in a job where its crontab line came from, and reads that record again.
 
 The host, user and file are stored in the job's tags, and the line at the end of its description.
-Jobs of the first imports have no such tags. What they run gives only part of their origin, so they
-are matched more leniently, and get the tags at their next import.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Hashable
+from collections.abc import Hashable
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Final
@@ -24,10 +22,10 @@ from engine.model.jobs.job import Document
 from engine.model.jobs.programs import program_of
 
 ANY: Final = "*"
-"""Stands for any user, or for the host of a preview that does not say where commands run."""
+"""Stands for a user or host that is not known, as in a preview without a place for commands."""
 STDIN: Final = "-"
 UNNAMED: Final = (STDIN, "file", "crontab")
-"""The names that the command line, the API and earlier releases give to a file without one."""
+"""The names that stand for a file without a name of its own."""
 USER_TAG: Final = "user"
 """Tag with the user column of a line in a system crontab."""
 CRON_VARIABLES_TAG: Final = "cron-variables"
@@ -42,14 +40,9 @@ _DESCRIPTION: Final = re.compile(
 )
 
 
-def host_of(job: Document) -> str:
-    """Return the worker, SSH connection or server that does a job's work; "" for the leader."""
-    if webhook := job.get("webhook"):
-        return urlsplit(str(webhook["url"])).netloc.rpartition("@")[2]
-    options = _command_options(job)
-    if connection := options.get("connection"):
-        return ssh_host(connection, job["namespace"])
-    return str((options.get("labels") or {}).get("host", ""))
+def url_host(url: str) -> str:
+    """Return the host in the origin of lines that are run through a URL."""
+    return urlsplit(url).netloc.rpartition("@")[2]
 
 
 def ssh_host(connection: str, namespace: str) -> str:
@@ -111,18 +104,11 @@ class JobLine:
     @classmethod
     def of(cls, job: Document) -> JobLine | None:
         """Return the line that a job was imported from, or None if it does not record one."""
-        if not (match := _DESCRIPTION.fullmatch(job["description"])):
+        match = _DESCRIPTION.fullmatch(job["description"])
+        if not match or ORIGIN not in job["tags"]:
             return None
-        if ORIGIN in job["tags"]:
-            origin = Origin(*(job["tags"].get(name, "") for name in ORIGIN_TAGS))
-        else:
-            origin = Origin(host_of(job), _command_options(job).get("user", ""), match["file"])
+        origin = Origin(*(job["tags"].get(name, "") for name in ORIGIN_TAGS))
         return cls(origin, int(match["number"]), normalized(match["line"]), job)
-
-    @property
-    def is_legacy(self) -> bool:
-        """Whether the line was imported before jobs had origin tags."""
-        return ORIGIN not in self.job["tags"]
 
     @property
     def is_request(self) -> bool:
@@ -147,11 +133,10 @@ class JobLine:
         names = self.job.get("tags", {}).get(CRON_VARIABLES_TAG, "").split()
         return {name: env[name] for name in names if name in env}
 
-    def work(self, without: Collection[str] = ()) -> Hashable:
+    def work(self) -> Hashable:
         """Return the line together with its job's command, shell and variables."""
-        variables = frozenset(item for item in self.variables.items() if item[0] not in without)
         shell = _command_options(self.job).get("shell", "/bin/sh")
-        return self.text, self.run, shell, variables
+        return self.text, self.run, shell, frozenset(self.variables.items())
 
     @property
     def command(self) -> str:
@@ -189,7 +174,7 @@ def without_copied_edits(first: Document, incoming: Document) -> Document:
     as differences in the fields that only the line determines, although the line is unchanged.
     """
     old, new = JobLine.of(first), JobLine.of(incoming)
-    if not (old and new) or old.is_legacy or (old.text, old.slot) != (new.text, new.slot):
+    if not (old and new) or (old.text, old.slot) != (new.text, new.slot):
         return first
     if recorded_line(first.get(FIRST_DESCRIPTION) or first["description"]) != new.text:
         return first  # the line has changed since, so a difference is an unresolved conflict

@@ -26,7 +26,7 @@ from app.features.imports.importers.crontab.ignored_files import (
 from app.features.imports.importers.crontab.jobs import Converter, Crontab
 from app.features.imports.importers.crontab.lines import Entry, lines_of, parse_lines
 from app.features.imports.importers.crontab.matching import match_lines
-from app.features.imports.importers.crontab.origins import ANY, STDIN, host_of, ssh_host
+from app.features.imports.importers.crontab.origins import ANY, STDIN, ssh_host, url_host
 from app.features.imports.importers.files import LINK_HINT, ImportFile, describe_link
 from app.features.imports.importers.importer import (
     Importer,
@@ -95,7 +95,7 @@ def _host(options: ImportOptions) -> str:
     """Return the name under which the crontabs' machine is recorded in the origin of each line."""
     place = options.place
     if template := options.crontab.url_template:
-        return host_of({"webhook": {"url": template}})
+        return url_host(template)
     if place.connection:
         return ssh_host(place.connection, options.namespace)
     return place.labels.get("host", "" if place.is_here or options.crontab.direct else ANY)
