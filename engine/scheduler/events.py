@@ -33,7 +33,7 @@ BATCHES_PER_ENTRY_MAX: Final = 500
 """The most runs started in one entry, with jobs taking turns. `ENTRY_BYTES` also limits them."""
 ENTRY_BYTES: Final = 2 << 20
 RECHECK_INTERVAL_US: Final = SECOND_US
-"""How often to check whether a paused or busy job can start another run."""
+"""How often to check whether a disabled, paused or busy job can start another run."""
 
 
 class DueBatches:
@@ -111,7 +111,7 @@ class DueBatches:
             return BATCHES_PER_ENTRY_MAX
         is_held = True
         with contained("job", job_id):
-            is_held = self._view.held_at(job, now) is not None
+            is_held = self._view.holds_events(job) or self._view.held_at(job, now) is not None
         if is_held:
             return 0
         if job.spec.concurrency is Concurrency.ALLOW:
@@ -121,18 +121,9 @@ class DueBatches:
         is_full = job.spec.concurrency is Concurrency.FORBID and self._view.is_busy(job_id)
         return 0 if is_full else 1
 
-    def _waits_until_enabled(self, batch_id: ExecutionId) -> bool:
-        """Return whether a batch has new files for a job that has been disabled since they came."""
-        batch = self._view.event_batch(batch_id)
-        job = self._view.job(batch.job_id) if batch else None
-        if batch is None or job is None or not job.holds_new_files:
-            return False
-        trigger = self._view.resource(batch.trigger)
-        return bool(trigger and trigger.body.get("files"))
-
     def _pop(self, job_id: JobId, now: Instant) -> EventBatch | None:
         line = self._by_job.get(job_id)
-        while line and line[0][0] <= now and not self._waits_until_enabled(line[0][2]):
+        while line and line[0][0] <= now:
             _, _, identity = heappop(line)
             if not line:
                 del self._by_job[job_id]

@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.widgets.references import reference_choices
 from app.console.widgets.resource_form import ResourceForm
-from app.console.widgets.started_by import warn_if_job_disabled
+from app.console.widgets.started_by import note_if_job_disabled
 from engine.model.kinds.trigger import DEFAULT_SETTLE
 from pages.triggers.instructions import ISSUE_THEIR_SECRET, remember_secret
 from pages.triggers.webhook_examples import SENDER_TITLES, new_secret
@@ -37,7 +37,7 @@ def trigger_form(form: ResourceForm) -> None:
     )
     with st.container():  # always drawn, so that the fields below keep their position
         if job:
-            warn_if_job_disabled(form.console, f"{namespace}/{job}", watches_files=source == FILE)
+            note_if_job_disabled(form.console, f"{namespace}/{job}")
     hidden: tuple[str, ...] = SOURCE_FIELDS
     if source == WEBHOOK:
         _webhook_fields(form)

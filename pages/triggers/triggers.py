@@ -15,7 +15,7 @@ from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button, ref_of
-from app.console.widgets.started_by import unwatched_folder_warning, warn_if_job_disabled
+from app.console.widgets.started_by import note_if_job_disabled, unwatched_folder_warning
 from engine.core.english import counted
 from pages.triggers.event_log import event_log
 from pages.triggers.event_table import event_table
@@ -102,7 +102,7 @@ def _details(console: Console, name: str, trigger: types.Trigger) -> None:
     """Show how to send events to a trigger."""
     edit_link(console, "trigger", name)
     if trigger["enabled"]:
-        warn_if_job_disabled(console, _job_of(trigger), watches_files=bool(trigger["files"]))
+        note_if_job_disabled(console, _job_of(trigger))
     if trigger.get("unwatched"):
         unwatched_folder_warning(trigger)
     if trigger["webhook"]:

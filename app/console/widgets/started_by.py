@@ -10,7 +10,6 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import plain
-from engine.timing.parse import MANUALLY
 
 
 def started_by(console: Console, job: Mapping[str, Any]) -> None:
@@ -25,31 +24,22 @@ def started_by(console: Console, job: Mapping[str, Any]) -> None:
         st.caption("Started by:", width="content")
         for name in names:
             console.link(plain(name), "triggers", trigger=name)
-    active = [trigger for trigger in triggers if trigger["enabled"]]
-    if active and not job["enabled"]:
-        _disabled_warning(job, watches_files=all(trigger["files"] for trigger in active))
+    if not job["enabled"] and any(trigger["enabled"] for trigger in triggers):
+        _note_waiting_events(ref)
 
 
-def warn_if_job_disabled(console: Console, ref: str, *, watches_files: bool) -> None:
-    """Warn if the job that a trigger starts, given as `namespace/name`, is disabled."""
+def note_if_job_disabled(console: Console, ref: str) -> None:
+    """Say so if the job that a trigger starts, given as `namespace/name`, is disabled."""
     try:
         job = console.client.jobs.read(ref)
     except ApiError:  # it does not exist, or the user may not read it
         return
     if not job["enabled"]:
-        _disabled_warning(job, watches_files=watches_files)
+        _note_waiting_events(ref)
 
 
-def _disabled_warning(job: Mapping[str, Any], *, watches_files: bool) -> None:
-    ref = f"{job['namespace']}/{job['name']}"
-    if watches_files and job["schedule"].strip().lower() != MANUALLY:
-        st.info(f"{plain(ref)} is disabled, so new files wait until you enable it.")
-        return
-    st.warning(
-        f"**{plain(ref)} is disabled, but triggers still start it.** Pause the job to stop them: "
-        "their events wait until the pause ends.",
-        icon=":material/warning:",
-    )
+def _note_waiting_events(ref: str) -> None:
+    st.info(f"{plain(ref)} is disabled, so events wait until you enable it.")
 
 
 def unwatched_folder_warning(trigger: Mapping[str, Any]) -> None:

@@ -15,7 +15,6 @@ from engine.model.finding import Finding
 from engine.model.incident import AlertKind
 from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.jobs.job import Job
-from engine.model.kinds.trigger import job_of_trigger
 from engine.model.workflows.workflow import jobs_run_by, workflow_id
 from engine.state.view import View
 
@@ -69,5 +68,4 @@ def _is_in_use(view: View, job: Job) -> bool:
     if job.enabled or not job.spec.has_schedule:
         return True
     name = f"{job.namespace}/{job.name}"
-    has_trigger = name in map(job_of_trigger, view.resources("trigger"))
-    return has_trigger or any(name in jobs_run_by(other.spec) for other in view.jobs())
+    return any(name in jobs_run_by(other.spec) for other in view.jobs())

@@ -116,7 +116,8 @@ class FileWatcher:
     def _is_held(self, trigger: Resource) -> bool:
         """Return whether a trigger's new files wait until it resumes, or its job can run again."""
         job = self._view.job(job_of_trigger(trigger))
-        is_off = job and (job.holds_new_files or self._view.pause_at(job, self._clock.now_us()))
+        now = self._clock.now_us()
+        is_off = job and (self._view.holds_events(job) or self._view.pause_at(job, now))
         return bool(is_off or self._view.suspension(trigger.key))
 
     async def _poll(self, trigger: Resource) -> None:

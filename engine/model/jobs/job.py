@@ -621,11 +621,6 @@ class Job(Value, frozen=True, kw_only=True):
         return self.version - self.derived_versions <= version <= self.version
 
     @property
-    def holds_new_files(self) -> bool:
-        """Whether it is disabled for file triggers. One without a schedule needs no enabling."""
-        return not self.enabled and self.spec.has_schedule
-
-    @property
     def dates(self) -> Dates:
         """The mapping between the job's fire times and the dates of their work."""
         return Dates(self.spec.covers, self.spec.timezone, self.past_dating)

@@ -16,7 +16,7 @@ from engine.core.durations import format_duration
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.migrations.behaviors import Behavior
 from engine.state.migrations.slurm_scripts import EDITED_SLURM_SCRIPT
-from engine.state.migrations.stricter_starts import FAILURE_BRANCH, FILES_WAIT, GUARDED_STEP
+from engine.state.migrations.stricter_starts import EVENTS_WAIT, FAILURE_BRANCH, GUARDED_STEP
 from engine.state.state import State, UpgradeNotice
 
 CHANGES: Final[dict[str, str]] = {
@@ -34,9 +34,9 @@ CHANGES: Final[dict[str, str]] = {
         "a step behind failure edges runs only if one is taken, and a step that a failure's "
         "branch leads to no longer needs the failed step"
     ),
-    FILES_WAIT: (
-        "new files no longer start it while it is disabled, so enable it, or give it the "
-        "schedule @manually if only files should start it"
+    EVENTS_WAIT: (
+        "triggers no longer start it while it is disabled, so enable it, with the schedule "
+        "@manually if only they should start it"
     ),
     GUARDED_STEP: (
         "a step is skipped if its true or false edge is not taken, whatever else leads to it"

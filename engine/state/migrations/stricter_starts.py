@@ -6,6 +6,8 @@ from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any, Final
 
+from msgspec import structs
+
 from engine.model.jobs.job import Job
 from engine.model.kinds.trigger import job_of_trigger
 from engine.model.workflows.workflow import (
@@ -19,23 +21,33 @@ from engine.state.state import State
 
 GUARDED_STEP: Final = "guarded_step"
 FAILURE_BRANCH: Final = "failure_branch"
-FILES_WAIT: Final = "files_wait"
+EVENTS_WAIT: Final = "events_wait"
 
 
 def note_stricter_starts(state: State) -> None:
-    """Find the jobs that relied on starts which are now held back. No job is changed."""
-    started_by_files = {
-        job_of_trigger(trigger)
-        for trigger in state.resources.values()
-        if trigger.kind == "trigger" and trigger.body.get("files")
-        if trigger.body.get("enabled", True)
-    }
+    """Find the jobs that relied on starts which are now held back."""
+    if not state.has_explicit_defaults:  # after that, a disabled job is meant to be off
+        _keep_triggered_jobs_running(state)
     for job in state.jobs.values():
-        if job.holds_new_files and f"{job.namespace}/{job.name}" in started_by_files:
-            state.add_upgrade_notice(job, FILES_WAIT)
         target = job.spec.target
         if job.spec.is_workflow and target:
             _note_joins(state, job, target.options)
+
+
+def _keep_triggered_jobs_running(state: State) -> None:
+    """Enable the disabled jobs that triggers start, unless that would start their schedules."""
+    triggered = {
+        job_of_trigger(trigger)
+        for trigger in state.resources.values()
+        if trigger.kind == "trigger" and trigger.body.get("enabled", True)
+    }
+    for key, job in state.jobs.items():
+        if job.enabled or f"{job.namespace}/{job.name}" not in triggered:
+            continue
+        if job.spec.has_schedule:
+            state.add_upgrade_notice(job, EVENTS_WAIT)
+        else:
+            state.jobs[key] = structs.replace(job, enabled=True)
 
 
 def _note_joins(state: State, job: Job, workflow: Mapping[str, Any]) -> None:

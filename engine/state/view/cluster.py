@@ -72,6 +72,10 @@ class ClusterView(BaseView):
         """Whether stored jobs mean what they say. They may not, until every node is upgraded."""
         return self._state.has_explicit_defaults
 
+    def holds_events(self, job: Job) -> bool:
+        """Return whether events wait for a job to be enabled. They do once the upgrade is done."""
+        return not job.enabled and self._state.has_explicit_defaults
+
     def as_upgraded(self, job: Job) -> Job:
         """Return a job as it will be stored once every node is upgraded."""
         return job if self._state.has_explicit_defaults else with_former_defaults(job)

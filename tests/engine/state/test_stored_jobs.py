@@ -143,10 +143,10 @@ def test_a_behavior_without_an_equivalent_raises_one_alarm_until_an_edit(level, 
         (True, {"files": "/in/*"}, 1),
         (False, {"files": "/in/*"}, 0),
         (True, {"files": "/in/*", "enabled": False}, 0),
-        (True, {}, 0),
+        (True, {}, 1),
     ],
 )
-def test_a_disabled_job_that_files_used_to_start_raises_an_alarm(is_disabled, trigger, alarms):
+def test_a_disabled_job_that_a_trigger_used_to_start_raises_an_alarm(is_disabled, trigger, alarms):
     machine = Machine(7)
     machine.add()
     machine.save("trigger/default/t", job="a", **trigger)
@@ -155,6 +155,17 @@ def test_a_disabled_job_that_files_used_to_start_raises_an_alarm(is_disabled, tr
     machine.level = LEVEL
     machine.do(Barrier())
     assert len([*upgrade_alarms(machine.view)]) == alarms
+
+
+def test_a_disabled_job_that_only_a_trigger_starts_is_enabled():
+    machine = Machine(7)
+    machine.add(schedule="@manually")
+    machine.save("trigger/default/t", job="a")
+    machine.ok(DisableJob(id="job_a"))
+    assert not machine.view.holds_events(machine.state.jobs["job_a"])
+    machine.level = LEVEL
+    machine.do(Barrier())
+    assert (machine.state.jobs["job_a"].enabled, [*upgrade_alarms(machine.view)]) == (True, [])
 
 
 @pytest.mark.parametrize(("schedule", "alarms"), [("@manually", 1), ("@daily", 0)])

@@ -121,13 +121,10 @@ def test_a_user_can_end_it_at_the_incident_or_at_the_anomaly():
     assert messages(story) == RESOLVED
 
 
-@pytest.mark.parametrize("has_trigger", [False, True])
-def test_a_disabled_job_alerts_only_if_a_trigger_starts_it(has_trigger):
+def test_a_disabled_job_does_not_alert():
     story = NotifierScenario("a")
     story.log.ok(DisableJob(id="job_a"))
-    if has_trigger:
-        story.define("trigger", "t", job="a")
-    assert detect(story, LOST_COLUMN) == (OPENED if has_trigger else [])
+    assert detect(story, LOST_COLUMN) == []
 
 
 def test_a_source_that_empties_many_tables_is_one_incident():

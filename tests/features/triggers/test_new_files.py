@@ -361,7 +361,22 @@ async def test_files_wait_while_their_job_is_disabled(tmp_path):
         assert len(api_node.store.view.open_executions()) == 1
 
 
-async def test_files_start_a_workflow_that_has_no_schedule_and_was_never_enabled(tmp_path):
+@pytest.mark.parametrize("schedule", ["@manually", "@daily"])
+async def test_other_events_wait_for_a_disabled_job_too(tmp_path, schedule):
+    async with open_node(tmp_path / "node") as (api_node, client):
+        job = {"name": "send", "schedule": schedule, "url": "http://127.0.0.1:9/", "enabled": False}
+        await client.post("/api/v1/jobs", json=job)
+        await client.post("/api/v1/triggers", json={"name": "t", "job": "send"})
+        sent = await client.post("/api/v1/events", json={"order": 7})
+        assert api_node.store.view.event_batches(), sent.text
+        start_due_batches(api_node)
+        assert api_node.store.view.open_executions() == []
+        await client.post("/api/v1/jobs/default/send/enable")
+        start_due_batches(api_node)
+        assert len(api_node.store.view.open_executions()) == 1
+
+
+async def test_files_start_a_workflow_that_has_no_schedule(tmp_path):
     async with open_node(tmp_path / "node") as (api_node, client):
         step = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
         await client.post("/api/v1/workflows", json={"name": "flow", "nodes": {"load": step}})

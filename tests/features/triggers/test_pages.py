@@ -143,8 +143,10 @@ def test_the_example_requests_start_the_job(module_pages: Pages, sender: str) ->
 
 
 @pytest.mark.slow
-def test_the_form_and_both_pages_warn_that_a_disabled_job_is_started(module_pages: Pages) -> None:
-    client, warning = module_pages.client, "is disabled, but triggers still start it"
+def test_the_form_and_both_pages_say_that_events_wait_for_a_disabled_job(
+    module_pages: Pages,
+) -> None:
+    client, warning = module_pages.client, "is disabled, so events wait"
     job = {"name": "off", "schedule": "@daily", "webhook": {"url": f"{client.url}/echo"}}
     identity = client.jobs.create(job | {"enabled": False})["id"]
     assert not module_pages.open("jobs.job", id=identity).warning
@@ -152,7 +154,7 @@ def test_the_form_and_both_pages_warn_that_a_disabled_job_is_started(module_page
 
     def warnings() -> list[bool]:
         return [
-            any(warning in shown.value for shown in at.warning)
+            any(warning in shown.value for shown in at.info)
             for at in (
                 module_pages.open(PAGE, new="trigger", job="off", ns="unused"),
                 module_pages.open(PAGE, trigger="default/off"),
