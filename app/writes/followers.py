@@ -55,9 +55,9 @@ def resolved_follower(
     for name in filter(_CHECKED_FIELDS.__contains__, inherited_fields(spec)):
         is_stated = document.get(name) not in (None, "", MANUALLY)  # the default of a workflow
         if is_stated and all(document[name] != getattr(each, name) for each in known):
-            reason = f"{name} is ignored, because the job has the fire times of its upstream"
+            reason = "cannot be set, because the job has the fire times of its upstream"
             hint = "remove it, or write a schedule and remove follows_upstream"
-            warn(spec, Problem(name, reason, hint))
+            raise InvalidDocument([Problem(name, reason, hint)])
     return resolved
 
 

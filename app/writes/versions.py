@@ -12,6 +12,7 @@ from app.writes.refused import Refused, known_job
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.following import COPIED_FIELDS
 from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
 from engine.state.view import View
 
@@ -52,13 +53,8 @@ class Versions:
         config = await asyncio.to_thread(
             restored_job, self._find_history, self._find, job, recorded
         )
-        config = self._as_upgraded(config, recorded, job.spec)
-        config["enabled"] = job.enabled
-        # the meaning in versions that predate this field
-        config.setdefault("window_start", "fixed")
-        if config.get("inherits_covers"):  # its upstream may have another value by now
-            del config["covers"]
         had_schedule = any(config["schedule"] in (span.schedule, span.tried) for span in job.past)
+        config = self._as_document(config, recorded, job.spec) | {"enabled": job.enabled}
         try:
             changed = await self._jobs.update(
                 job.id,
@@ -103,11 +99,7 @@ class Versions:
         config = await asyncio.to_thread(
             restored_job, self._find_history, self._find, job, recorded
         )
-        config = self._as_upgraded(config, recorded, spec)
-        config["enabled"] = enabled
-        config.setdefault("window_start", "fixed")  # as in `rollback`
-        if config.get("inherits_covers"):
-            del config["covers"]
+        config = self._as_document(config, recorded, spec) | {"enabled": enabled}
         try:
             (restored,) = await self._jobs.create(
                 [config], actor=actor, request_id=request_id, restores=job
@@ -120,8 +112,14 @@ class Versions:
             raise Refused("CONFLICT", message, error.problems) from error
         return restored
 
-    def _as_upgraded(
+    def _as_document(
         self, config: Document, recorded: Document, current: JobSpec | None
     ) -> Document:
+        """Return a recorded version as a document that means the same today."""
         recorded_us = from_datetime(datetime.fromisoformat(recorded["created_at"]))
-        return self._view.version_as_upgraded(config, recorded_us, current, self._jobs.defaults)
+        config = self._view.version_as_upgraded(config, recorded_us, current, self._jobs.defaults)
+        config.setdefault("window_start", "fixed")  # the meaning before this field existed
+        # Its upstream may have other values by now.
+        inherited = [*COPIED_FIELDS] if config.get("follows_upstream") else []
+        inherited += ["covers"] if config.get("inherits_covers") else []
+        return {name: value for name, value in config.items() if name not in inherited}

@@ -82,7 +82,17 @@ async def test_a_patch_gives_a_follower_its_own_schedule_or_takes_it_away(pipeli
     assert (await pipeline.call("jobs/default/report"))["schedule"] == "0 5 * * *"
     await pipeline.edit("load", schedule=None)
     assert (await pipeline.call("jobs/default/report"))["schedule"] == "0 3 * * *"
-    assert "timezone is ignored" in await pipeline.edit("load", timezone="Asia/Tokyo")
+    edited = await pipeline.call("jobs/default/load") | {"timezone": "Asia/Tokyo"}
+    assert "cannot be set" in str(await pipeline.call("jobs/apply", {"jobs": [edited]}, status=400))
+
+
+async def test_a_follower_is_rolled_back_with_today_s_fire_times(pipeline):
+    await pipeline.add_followers()
+    await pipeline.edit("extract", schedule="0 3 * * *")
+    await pipeline.edit("load", description="edited")
+    await pipeline.call("jobs/default/load/rollback/1", {})
+    load = await pipeline.call("jobs/default/load")
+    assert (load["schedule"], load["description"]) == ("0 3 * * *", "")
 
 
 @pytest.mark.parametrize(
