@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
+from app.client.changed_values import fields_with_values
 from app.console.table import Cell, badge, static_table
 from app.console.widgets.format import plain
 
@@ -38,7 +39,10 @@ def _changes(changes: Sequence[types.PlannedChange], key: str) -> None:
         ],
         "resource": [change["resource"] for change in changes],
         "file": [change["path"] for change in changes],
-        "fields": [", ".join(change["fields"]) for change in changes],
+        "fields": [
+            "; ".join(fields_with_values(change["fields"], change.get("values", ())))
+            for change in changes
+        ],
         "effect": [change["effect"] for change in changes],
         "cost": [change.get("cost", "") for change in changes],
     }

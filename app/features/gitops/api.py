@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Annotated, Final
+from typing import Annotated, Final, cast
 
 from fastapi import Query
 from starlette.concurrency import run_in_threadpool
@@ -33,6 +33,7 @@ from app.features.gitops.schemas import (
 from app.features.gitops.sync_warnings import ignored_paths, stored_warnings
 from app.features.gitops.wiring import planner, promoter
 from app.features.gitops.writes import RepositoryWrites
+from app.features.resources.apply_schemas import ChangedValue
 from app.node.services import Services
 from engine.core import limits
 from engine.core.clock import rfc3339
@@ -161,6 +162,7 @@ def _plan_document(repository: Resource, plan: Preview) -> RepositoryPlan:
                 "result": change.result,
                 "path": change.path,
                 "fields": list(change.fields),
+                "values": cast(list[ChangedValue], [*change.values]),
                 "effect": describe_run_count_change(change),
                 "cost": change.cost,
             }

@@ -10,6 +10,7 @@ import typer
 from app.cli.output import Output, OutputOption, fields, rows, show
 from app.cli.resources import add_status, commands_of
 from app.cli.session import REFUSED, connected
+from app.client.changed_values import fields_with_values
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -23,7 +24,7 @@ app = commands_of(
 )
 COLUMNS: Final = ("repository", "state", "commit", "synced_at", "resources", "error")
 EDITS: Final = ("resource", "field", "here", "git", "by")
-CHANGES: Final = ("result", "resource", "fields", "effect", "cost")
+CHANGES: Final = ("result", "resource", "effect", "cost")
 Name = Annotated[str, typer.Argument(help="Name of the Git repository.")]
 
 
@@ -76,10 +77,10 @@ def plan(
 def _plan_lines(planned: types.RepositoryPlan) -> list[str]:
     lines = [planned["summary"]]
     if planned["changes"]:
-        changes = [
-            {**change, "fields": ", ".join(change["fields"])} for change in planned["changes"]
-        ]
-        lines += ["", *rows(changes, CHANGES)]
+        lines += ["", *rows(planned["changes"], CHANGES)]
+    for change in planned["changes"]:
+        fields = fields_with_values(change["fields"], change.get("values", ()))
+        lines += [f"{change['resource']}: {field}" for field in fields]
     notes = (("refused", planned["errors"]), ("warning", planned["warnings"]))
     lines += [f"{title}: {text}" for title, texts in notes for text in texts]
     return lines + _ignored_lines(planned)

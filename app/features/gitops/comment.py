@@ -7,6 +7,7 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from app.client.changed_values import fields_with_values
 from app.features.gitops.preview import CREATED, REMOVED, UPDATED, Change, Preview
 from engine.core.english import abridged_list, counted
 
@@ -80,7 +81,7 @@ def _line(change: Change) -> str:
 
 
 def _change_details(change: Change) -> Iterator[str]:
-    if fields := change.fields:
+    if fields := fields_with_values(change.fields, change.values):
         yield abridged_list([code_span(name) for name in fields], FIELDS_SHOWN)
     if runs := describe_run_count_change(change):
         yield runs

@@ -9,7 +9,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import structs
 
-from app.api.merge import differing_fields
+from app.api.merge import changed_values, differing_fields
 from app.features.costs.breakdown import node_cost_source
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
 from app.features.gitops.errors import describe_ignored
@@ -29,7 +29,7 @@ from engine.guard.policy.rules import Violation
 from engine.guard.repository import repository_caller
 from engine.history.readable import Readable
 from engine.model.document_keys import JOB
-from engine.model.jobs.job import VALUES_TAG, VERSION_TAG, Job
+from engine.model.jobs.job import VALUES_TAG, VERSION_TAG, Document, Job
 from engine.model.jobs.job_document import job_document
 from engine.model.kinds import KINDS
 from engine.model.kinds.repository import RepositorySpec
@@ -45,8 +45,8 @@ REMOVED: Final = "removed"
 class Change(NamedTuple):
     """The planned change to one job or resource, and its effect on the next day's runs.
 
-    `fields` lists the fields that differ, and `is_moved` says whether the job runs at different
-    times. `cost` describes its cost over 30 days, if that is known.
+    `fields` lists the fields that differ, and `values` has their values in a job. `is_moved` says
+    whether the job runs at different times. `cost` describes its cost over 30 days, if known.
     """
 
     resource: str
@@ -57,6 +57,7 @@ class Change(NamedTuple):
     fires_after: int = 0
     is_moved: bool = False
     cost: str = ""
+    values: tuple[Document, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -222,7 +223,8 @@ class _PreviewBuilder:
     def _job_change(self, source: CommitDocument, before: Job | None, after: Job) -> Change:
         if before is None:
             return Change(source.key, CREATED, source.path, fires_after=self._fires(after))
-        fields = _fields(job_document(before), job_document(after))
+        documents = job_document(before), job_document(after)
+        fields = _fields(*documents)
         old, new = (job.spec.tags.get(VERSION_TAG) for job in (before, after))
         names = {f"tags.{VERSION_TAG}": f"version ({old} to {new})", f"tags.{VALUES_TAG}": "values"}
         return Change(
@@ -233,6 +235,7 @@ class _PreviewBuilder:
             self._fires(before),
             self._fires(after),
             not after.spec.has_same_fire_times(before.spec),
+            values=tuple(changed_values(*documents)),
         )
 
     def removals(self, keys: Iterable[str]) -> list[Change]:

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal, NotRequired
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
+from app.features.resources.apply_schemas import ChangedValue
 
 
 class DriftedField(ResponseModel):
@@ -76,6 +77,8 @@ class PlannedChange(ResponseModel):
     """Path of the file in the repository that defines the job or resource."""
     fields: list[str]
     """The fields that would change."""
+    values: NotRequired[Annotated[list[ChangedValue], Field(default=[])]]
+    """The old and new values of a job's fields, including those that take a default."""
     effect: str
     """How the job's fire times would change in the next day."""
     cost: NotRequired[Annotated[str, Field(default="")]]

@@ -36,6 +36,7 @@ from app.cli.session import (
     refuse,
 )
 from app.client.api import ApiClient
+from app.client.changed_values import describe_value_change
 from app.client.documents import name_of
 from app.client.errors import ApiError, Unreachable
 from app.client.job_targets import action_summary
@@ -79,7 +80,6 @@ _NAME_HELP: Final = "The job or resource, by name or as namespace/name."
 _FILE_HELP: Final = "A YAML or JSON file, a directory of them, or - for standard input."
 
 COMMANDS_SHOWN_MAX: Final = 10
-VALUE_CHARS_MAX: Final = 60
 Kind = Annotated[str, typer.Argument(metavar="KIND", help=_KIND_HELP)]
 Ref = Annotated[str, typer.Argument(metavar="NAME", help=_NAME_HELP, callback=names_job)]
 Refs = Annotated[
@@ -163,15 +163,7 @@ def _changed_values(results: list[Any]) -> Iterator[str]:
     """Yield a line for each value of a job that changes, because a document may not mention it."""
     for row in results:
         for change in row.get("changes", ()):
-            values = (_short_value(change[side]) for side in ("before", "after"))
-            yield f"{row['name']}: {change['field']}: {' -> '.join(values)}"
-
-
-def _short_value(value: Any) -> str:
-    if value in (None, "", [], {}):
-        return "(not set)"
-    text = value if isinstance(value, str) and value.isprintable() else json.dumps(value)
-    return text if len(text) <= VALUE_CHARS_MAX else f"{text[:VALUE_CHARS_MAX]}..."
+            yield f"{row['name']}: {describe_value_change(change)}"
 
 
 def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | None) -> list[str]:
@@ -307,7 +299,9 @@ def delete(
             entries = _in_deletion_order(read_files(file, namespace))
             for kind_name in {_kind(entry) for entry in entries if namespace}:
                 if is_global(plural_of(kind_name)):
-                    print_warning(f"a {kind_name} belongs to the whole cluster, not to {namespace}")
+                    reason = f"a {kind_name} belongs to the whole cluster, not to {namespace}"
+                    remedy = "remove it from the file, or leave out -n"
+                    raise typer.BadParameter(f"{reason}; {remedy}", param_hint="-n")
             for_each(entries, partial(_delete_entry, client))
             return
         plural = plural_of(str(kind))

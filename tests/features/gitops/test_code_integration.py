@@ -247,6 +247,7 @@ async def test_a_plan_shows_new_code_and_stores_none(tmp_path):
         plan = response.json()["data"]
         (change,), (error,) = plan["changes"], plan["errors"]
         assert "code.digest" in change["fields"]
+        assert [value["field"] for value in change["values"]] == change["fields"]
         assert error.startswith("b.yaml: b.code: none is not a folder")
         assert len([*node.api_node.context.dispatch.contents.entries()]) == 1
 

@@ -121,7 +121,7 @@ async def test_the_plan_of_a_pull_request_is_posted_as_one_comment(
         number = project.propose("hourly")
         await project.look()
         (text,) = project.comments(number)
-        assert "`job/default/a`: `schedule`; 24 fires a day instead of 1" in text
+        assert "`job/default/a`: `schedule: @daily -> @hourly`; 24 fires a day instead of 1" in text
         assert "**Removed**\n\n- `job/default/b`: 1 fire a day" in text
         assert "`job/default/c`" not in text
         done = [
