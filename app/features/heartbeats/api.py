@@ -68,7 +68,7 @@ async def ping_heartbeat(
         Query(description="Create the job if it does not exist. Requires `job:create`."),
     ] = False,
     schedule: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "@every 24h",
-    timezone: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "UTC",
+    timezone: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "",
     grace: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
     longest: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
     metric: Metrics = None,
@@ -90,7 +90,7 @@ async def ping_heartbeat(
             "name": name,
             "namespace": namespace,
             "schedule": schedule,
-            "timezone": timezone,
+            **({"timezone": timezone} if timezone else {}),
             "dispatch": {"type": HEARTBEAT, HEARTBEAT: {"grace": grace, "longest": longest}},
             "enabled": True,
         }

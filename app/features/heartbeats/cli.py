@@ -56,7 +56,7 @@ def watch(
         ),
     ],
     timezone: Annotated[
-        str, typer.Option(help="Time zone of the external job. Defaults to UTC.")
+        str, typer.Option(help="Time zone of the external job. Defaults to the cluster's.")
     ] = "",
     grace: Annotated[str, typer.Option(help="How late a run's first ping may arrive.")] = "5m",
     longest: Annotated[str, typer.Option(help="Maximum duration of a run.")] = "1h",
@@ -68,7 +68,7 @@ def watch(
         document: Any = {
             "name": short,
             "namespace": namespace or "default",
-            "timezone": timezone or "UTC",
+            **({"timezone": timezone} if timezone else {}),
             **schedule_fields(schedule, timezone, is_zone_given=bool(timezone)),
             "dispatch": {
                 "type": "heartbeat",
@@ -114,7 +114,9 @@ def execute(
             **SCHEDULE,
         ),
     ] = "",
-    timezone: Annotated[str, typer.Option(help="The time zone of the --create schedule.")] = "UTC",
+    timezone: Annotated[
+        str, typer.Option(help="The time zone of --create. Defaults to the cluster's.")
+    ] = "",
 ) -> None:
     """Run a command, and report its start, exit status and last output to a heartbeat job.
 

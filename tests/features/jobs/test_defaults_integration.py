@@ -1,8 +1,13 @@
 """A job means the same however it is written."""
 
+import time
+from collections import Counter
+from datetime import UTC, datetime, timedelta
+
 import pytest
 
-from tests.kit.cluster import wait_for
+from engine.scheduler.planner import GRACE_US
+from tests.kit.cluster import target, wait_for
 from tests.kit.projects import Project, nodes_with_commands
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -68,19 +73,45 @@ def test_every_form_of_a_command_is_stored_alike(project, node):
         assert (job["concurrency"], job["missed_run_policy"]) == ("forbid", "execute_one")
 
 
+def add_request_in_every_form(project, prefix, server):
+    """Create a job in each form, which calls the path with its name. Return the names."""
+    short, webhook, http, added, step = names = [
+        f"{prefix}-{form}" for form in ("url", "webhook", "http", "called", "http-step")
+    ]
+
+    def request(name):
+        return {"url": f"{server}/{name}"}
+
+    only = {"type": "http", "config": request(step)}
+    project.apply(
+        {"name": short, "schedule": WORDS, **request(short)},
+        {"name": webhook, "schedule": WORDS, "webhook": request(webhook)},
+        {"name": http, "schedule": WORDS, "dispatch": {"type": "http", "http": request(http)}},
+        {"kind": "workflow", "name": step, "schedule": WORDS, "nodes": {"only": only}},
+    )
+    project.ctl("job", "add", added, "--schedule", WORDS, "--url", request(added)["url"])
+    return names
+
+
+def reschedule(node, names, schedule):
+    for name in names:
+        node.request("PATCH", f"/api/v1/jobs/default/{name}", json={"schedule": schedule})
+
+
 def test_every_form_of_a_request_is_stored_alike(project, node):
-    url = "http://127.0.0.1:9/"
-    targets = {
-        "url": {"url": url},
-        "webhook": {"webhook": {"url": url}},
-        "http": {"dispatch": {"type": "http", "http": {"url": url}}},
-    }
-    project.apply(*({"name": name, "schedule": WORDS} | each for name, each in targets.items()))
-    project.ctl("job", "add", "called", "--schedule", WORDS, "--url", url)
-    jobs = (read(node, name) for name in (*targets, "called"))
+    *names, _ = add_request_in_every_form(project, "stored", "http://127.0.0.1:9")
+    jobs = [read(node, name) for name in names]
+    for job in jobs:
+        del job["webhook"]["url"]
     first, *others = ({name: job.get(name) for name in COMPARED} for job in jobs)
     assert others == [first] * len(others)
     assert (first["enabled"], first["timezone"], first["timeout"]) == (True, ZONE, "5m")
+
+
+def test_a_heartbeat_gets_the_cluster_s_time_zone(project, node):
+    project.ctl("job", "heartbeat", "watched", "--schedule", WORDS)
+    project.ctl("job", "exec", "default/wrapped", "--create", "0 6 * * *", "--", "true")
+    assert [read(node, name)["timezone"] for name in ("watched", "wrapped")] == [ZONE, ZONE]
 
 
 def test_a_failure_in_a_pipe_ends_every_form_once(project, tmp_path):
@@ -88,6 +119,41 @@ def test_a_failure_in_a_pipe_ends_every_form_once(project, tmp_path):
     for name in add_in_every_form(project, "pipe", line):
         assert project.run(name)["status"] == "failed"
         assert (tmp_path / name).read_text() == "started\n"
+
+
+def test_every_form_of_a_failing_request_is_sent_three_times(project, node):
+    with target() as server:
+        names = add_request_in_every_form(project, "failing", server.url)
+        for name in names:
+            server.failures[f"/{name}"] = 9
+            node.request("POST", f"/api/v1/jobs/default/{name}/trigger")
+        wait_for(lambda: all(read(node, name)["last_status"] == "failed" for name in names))
+    assert Counter(each.path for each in server.arrivals) == {f"/{name}": 3 for name in names}
+
+
+def test_no_form_overlaps_itself(project, node, tmp_path):
+    line = f"echo begin >> {tmp_path}/NAME; sleep 2.5; echo end >> {tmp_path}/NAME"
+    names = add_in_every_form(project, "slow", line)
+    logs = [tmp_path / name for name in names]
+    reschedule(node, names, "@every 1s")
+    wait_for(lambda: all(log.exists() and log.read_text().count("end") > 1 for log in logs))
+    reschedule(node, names, "@manually")
+    assert {log.read_text()[:20] for log in logs} == {"begin\nend\n" * 2}
+
+
+def test_every_form_makes_up_for_a_fire_time_during_a_restart(project, node, tmp_path):
+    with target() as server:
+        commands = add_in_every_form(project, "late", f"echo x >> {tmp_path}/NAME")
+        requests = add_request_in_every_form(project, "late", server.url)
+        due = datetime.now(UTC).replace(microsecond=0) + timedelta(seconds=8)
+        reschedule(node, commands + requests, f"@at {due.isoformat()}")
+        node.stop()
+        time.sleep(max(0, due.timestamp() - time.time()) + GRACE_US / 1e6)
+        node.start()
+        wait_for(node.healthy)
+        wait_for(lambda: all(read(node, name)["last_status"] for name in commands + requests))
+    assert [(tmp_path / name).read_text() for name in commands] == ["x\n"] * len(commands)
+    assert sorted(each.path for each in server.arrivals) == sorted(f"/{name}" for name in requests)
 
 
 def test_every_form_runs_again_after_a_crash(project, node, tmp_path):
