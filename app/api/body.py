@@ -38,6 +38,7 @@ DEFAULT_CLIENT_TYPES: Final = frozenset(
 _DUPLICATE_KEY_CHECK_MAX: Final = 1 << 20
 """Longer JSON is not checked for duplicate keys: it comes from programs, which do not write any."""
 _LONG_INTEGER: Final = re.compile(rb"[:,\[]\s*(-?\d{19,308})\s*(?=[,\]}])")
+_MANY_DIGITS: Final = re.compile(r"[0-9]{19}")
 _HINT: Final = "application/json or application/yaml"
 _BODY_LIMITS: Final[dict[Callable[..., Any], Limit]] = {}
 """The limits that routes declare, by handler function."""
@@ -154,14 +155,25 @@ def _json(text: str) -> Any:
     Raises:
         ValueError: the text is not JSON, or it is short enough to be handwritten and has a
             duplicate key.
+        InvalidDocument: an integer would be rounded.
     """
     value = orjson.loads(text)
-    if len(text) <= _DUPLICATE_KEY_CHECK_MAX:
-        try:
+    try:
+        if len(text) <= _DUPLICATE_KEY_CHECK_MAX:
             json.loads(text, object_pairs_hook=reject_duplicate_keys)
-        except RecursionError:
-            raise ValueError("the document is nested too deeply") from None
+        if _MANY_DIGITS.search(text):
+            json.loads(text, parse_int=_check_exact)
+    except RecursionError:
+        raise ValueError("the document is nested too deeply") from None
     return value
+
+
+def _check_exact(digits: str) -> None:
+    from engine.model.events.event import loses_digits  # not needed at startup
+
+    if loses_digits(int(digits)):
+        reason = f"has the integer {digits[:40]}, which exceeds the 64-bit range"
+        raise invalid("body", reason, "send it as a string")
 
 
 def text_of(request: Request, body: bytes) -> str:
@@ -194,7 +206,7 @@ def warn_about_body(problem: Problem) -> None:
 def _yaml(text: str) -> Any:
     from app.formats.document import parse  # most clients send only JSON
 
-    loaded = parse(text, "body", aliases=False, warn=warn_about_body)
+    loaded = parse(text, "body", aliases=False)
     if not loaded:
         raise invalid("body", "is empty", "send one document")
     if len(loaded) != 1:
@@ -233,8 +245,6 @@ async def read_fields(request: Request, allowed: Sequence[str]) -> Document:
     for name in body:
         if name not in allowed:
             raise invalid(name[:60], "is not a known field", one_of(name, [*allowed]))
-    if "inputs" in body:
-        await warn_about_long_integers(request, "job", "inputs")
     return body
 
 

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from app.cli.files import read_text
 from app.cli.home import home_namespace
-from app.cli.session import REFUSED, WRONG_USAGE, print_notice, print_warning, refuse
+from app.cli.session import REFUSED, WRONG_USAGE, print_notice, refuse
 from app.formats.text import file_display_name
 from app.sdk.chronos_client.values import job_ref as job_ref
 from engine.core.errors import InvalidDocument, Problem
@@ -60,7 +60,8 @@ def read_files(
         kind: the kind of all documents. By default, each has its own.
 
     Raises:
-        InvalidDocument: a file cannot be read, or a document names another namespace.
+        InvalidDocument: a file cannot be read, a document names another namespace, or two
+            documents of the given kind have the same name.
         typer.Exit: a document has another kind.
     """
     entries = []
@@ -81,18 +82,19 @@ def read_files(
             if "namespace" not in document and (home := home_namespace(document.get("kind", ""))):
                 document["namespace"] = home
             entries.append(FileDocument(document, location, path))
-    return entries if kind in ("", "job") else _last_definitions(entries)
+    if kind not in ("", "job"):
+        _reject_duplicates(entries)
+    return entries
 
 
-def _last_definitions(entries: list[FileDocument]) -> list[FileDocument]:
-    """Keep the last document with each name, as the `apply` command of a single kind does."""
-    last: dict[str, FileDocument] = {}
+def _reject_duplicates(entries: Iterable[FileDocument]) -> None:
+    locations: dict[str, str] = {}
     for entry in entries:
         name = str(entry.document.get("id") or reference(entry.document))
-        if name in last:
-            print_warning(f"{entry.location} replaces {last[name].location}")
-        last[name] = entry
-    return [*last.values()]
+        if name in locations:
+            reason = f"has the same name as {locations[name]}"
+            raise InvalidDocument([Problem(entry.location, reason, "keep one of them")])
+        locations[name] = entry.location
 
 
 def _files(paths: Iterable[Path]) -> Iterator[Path]:
@@ -136,7 +138,7 @@ def read_documents(
     name, text = file_display_name(path), read_text(path)
     if path.suffix == ".py":
         return _pipelines(text, path)
-    loaded = parse(text, name, warn=print_warning)
+    loaded = parse(text, name)
     documents: list[dict[str, Any]] = []
     problems: list[Problem] = []
     for number, document in enumerate(loaded, 1):

@@ -13,7 +13,6 @@ from typing import Annotated, Any, BinaryIO, Final
 
 import typer
 
-from app.cli.session import print_warning
 from app.formats.text import (
     BYTES_MAX,
     STDIN,
@@ -115,7 +114,7 @@ def read_objects(path: Path, example: str, field: str = "") -> list[dict[str, An
     """
     from app.formats.document import parse  # slow to import
 
-    documents = parse(read_text(path), file_display_name(path), field=field, warn=print_warning)
+    documents = parse(read_text(path), file_display_name(path), field=field)
     for document in documents:
         if not isinstance(document, dict):
             raise InvalidDocument([Problem(file_display_name(path), "is not an object", example)])

@@ -16,9 +16,9 @@ from typing import Any, Final, Literal, TypedDict
 
 import streamlit as st
 
-from app.formats.document import parse, write_yaml
+from app.formats.document import write_yaml
 from app.formats.yaml_fields import read_object, with_field
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import InvalidDocument
 from engine.core.ids import new_request_id
 from engine.model.credentials.redaction import HIDDEN
 
@@ -122,12 +122,6 @@ class Draft:
             return read_object(self.text), ""
         except InvalidDocument as error:
             return {}, str(error.problems[0])
-
-    def warnings(self) -> list[dict[str, Any]]:
-        """Return the warnings about a valid text, in the form of a node's warnings."""
-        problems: list[Problem] = []
-        parse(self.text, "line", warn=problems.append)
-        return [{"message": str(problem)} for problem in problems]
 
     def put(self, name: str, value: Any) -> None:
         """Set a field in the YAML text, or remove it if `value` is None."""

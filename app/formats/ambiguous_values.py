@@ -2,8 +2,8 @@
 
 YAML reads `no` as false, `007` as 7 and `1.10` as 1.1. A boolean or numeric field expects that, and
 a text field rejects the result. A free-form field, such as a workflow's `inputs`, would store a
-value that its author may not have meant. Such a value is refused where text is usually meant, as in
-a policy's `value`, and gets a warning elsewhere.
+value that its author may not have meant, so such a value is refused. In data, though not where text
+is usually meant, a switch (`dry: no`) and a quantity (`price: 1.50`) are taken as such.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from yaml.representer import SafeRepresenter
 
 _BOOLEAN, _INTEGER, _FLOAT = (f"tag:yaml.org,2002:{name}" for name in ("bool", "int", "float"))
 _ALL_TAGS: Final = frozenset({_BOOLEAN, _INTEGER, _FLOAT})
-_WARN_ONLY: Final = frozenset({"warn"})
-"""Stands for the refused tags of a field that refuses none, but warns about all."""
+_DATA: Final = frozenset({"data"})
+"""Stands for the refused tags of a field that refuses all but switches and quantities."""
 _NO_TAGS: Final[frozenset[str]] = frozenset()
 
 FREE_FORM_FIELDS: Final = frozenset(
@@ -35,6 +35,13 @@ _NAMED_ENTRIES: Final = frozenset({"nodes", "properties", "$defs"})
 _TYPED_BY_SIBLING: Final = frozenset({"default", "example", "examples", "choices", "enum", "const"})
 _USUALLY_TEXT: Final = _TYPED_BY_SIBLING | {"value"}
 _THOUSANDS: Final = re.compile(r"-?[1-9]\d{0,2}(_\d{3})+")
+_FRACTION_OR_EXPONENT: Final = re.compile(r"-?0?\.\d+|.*[eE].*")
+_QUANTITY_KEY: Final = re.compile(
+    r"(?<![a-z])(price|amount|cost|fee|total|budget|discount|tax|balance|rate|ratio|percent|factor"
+    r"|multiplier|weight|threshold|limit)|(price|amount|cost)s?$"
+)
+_COUNTRY_KEY: Final = re.compile(r"(countr(y|ies)|lang(uage)?s?|locales?)(_?codes?)?$")
+"""Matches the keys under which `no` is Norway or Norwegian."""
 _BOOLEAN_JOB_FIELDS: Final = frozenset(
     {"enabled", "webhook.follow_redirects", "dispatch.command.network"}
 )
@@ -49,7 +56,6 @@ class AmbiguousValue(NamedTuple):
 
     node: ScalarNode
     explicit: str
-    is_refused: bool
 
 
 def ambiguous_values(root: Node, field: str = "") -> list[AmbiguousValue]:
@@ -60,29 +66,34 @@ def ambiguous_values(root: Node, field: str = "") -> list[AmbiguousValue]:
         field: the name of the field, if the document is the value of a single field.
     """
     found: dict[int, AmbiguousValue] = {}  # by id(), because an alias repeats a node
-    pending = list(_field_contents(field, root, {}))
+    pending = [(node, tags, "") for node, tags in _field_contents(field, root, {})]
     while pending:
-        node, refused_tags = pending.pop()
+        node, refused_tags, key = pending.pop()
         if isinstance(node, SequenceNode):
-            pending += [(item, refused_tags) for item in node.value]
+            pending += [(item, refused_tags, key) for item in node.value]
         elif isinstance(node, MappingNode) and refused_tags:
-            pending += [(value, refused_tags) for _, value in node.value]
+            pending += [(value, refused_tags, name) for name, value in _fields(node).items()]
         elif isinstance(node, MappingNode):
-            pending += _object_contents(node)
-        elif isinstance(node, ScalarNode) and _is_checked(node, refused_tags):
-            explicit, is_refused = _explicit_spelling(node), refused_tags != _WARN_ONLY
-            if explicit != node.value.lower() and (is_refused or id(node) not in found):
-                found[id(node)] = AmbiguousValue(node, explicit, is_refused)
+            pending += [(value, tags, "") for value, tags in _object_contents(node)]
+        elif isinstance(node, ScalarNode) and _may_be_text(node, refused_tags, key.lower()):
+            explicit = _explicit_spelling(node)
+            if explicit != node.value.lower():
+                found[id(node)] = AmbiguousValue(node, explicit)
     return sorted(found.values(), key=lambda value: value.node.start_mark.index)
 
 
-def _is_checked(node: ScalarNode, refused_tags: frozenset[str]) -> bool:
-    """Return whether an unusual spelling of a value is refused or gets a warning."""
+def _may_be_text(node: ScalarNode, refused_tags: frozenset[str], key: str) -> bool:
+    """Return whether a boolean or a number may have been meant as text."""
     if node.style:
         return False
-    if refused_tags == _WARN_ONLY:
-        return node.tag in _ALL_TAGS and not _THOUSANDS.fullmatch(node.value)
-    return node.tag in refused_tags
+    if refused_tags != _DATA:
+        return node.tag in refused_tags
+    if node.tag == _BOOLEAN:
+        return node.value.lower() == "no" and _COUNTRY_KEY.search(key) is not None
+    if node.tag == _FLOAT:
+        is_quantity = _FRACTION_OR_EXPONENT.fullmatch(node.value) or _QUANTITY_KEY.search(key)
+        return "version" in key or not is_quantity
+    return node.tag == _INTEGER and not _THOUSANDS.fullmatch(node.value)
 
 
 def _fields(node: Node | None) -> dict[str, Node]:
@@ -111,7 +122,7 @@ def _field_contents(
         # Template variables are typed, but 1.10 would select the choice "1.1".
         yield value, frozenset({_FLOAT})
     elif _is_free_form(name, value, siblings):
-        yield value, _ALL_TAGS if name in _USUALLY_TEXT else _WARN_ONLY
+        yield value, _ALL_TAGS if name in _USUALLY_TEXT else _DATA
     elif name != "manifest":
         yield value, _NO_TAGS
 

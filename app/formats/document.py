@@ -2,8 +2,8 @@
 
 Input that would be silently misread is rejected with its line number, such as a duplicate key or an
 alias that expands without limit. Anything that is not a number, a boolean or null stays a string:
-dates, `12:30`, `0123`, `NO` and all keys. Spellings such as `no`, `007` and `1.10` are refused or
-get a warning unless their field declares a type; see `ambiguous_values`.
+dates, `12:30`, `0123`, `NO` and all keys. Spellings such as `no`, `007` and `1.10` are refused
+where they may be text; see `ambiguous_values`.
 """
 
 from __future__ import annotations
@@ -94,7 +94,7 @@ _REASONS: Final = (
 
 
 class AmbiguousValuesError(InvalidDocument):
-    """Raised for unquoted values, such as `007`, that YAML would retype where text is usual."""
+    """Raised for unquoted values that YAML would change, such as `007` or a command's `!`."""
 
 
 class _AmbiguousYamlError(ComposerError):
@@ -214,12 +214,12 @@ def _command_changes(event: Any, lines: Callable[[], list[str]]) -> Iterator[Pro
         return
     start, end = cast(Any, event.start_mark), cast(Any, event.end_mark)
     if event.tag == "!":
-        reason = f"YAML drops the ! before the command, which becomes: {event.value[:60]}"
+        reason = f"YAML would drop the ! before the command, and run: {event.value[:60]}"
         yield Problem(str(start.line + 1), reason, "put the whole command in quotes")
     elif not event.style and end.line > start.line:
         if all(len(line) >= _WRAPPED_LENGTH for line in lines()[start.line : end.line]):
             return
-        reason = f"YAML joins the lines of the command, which becomes: {event.value[:60]}"
+        reason = f"YAML would join the lines of the command, and run: {event.value[:60]}"
         hint = "write | after the colon to keep the lines, or > to join them"
         yield Problem(str(start.line + 1), reason, hint)
 
@@ -262,11 +262,10 @@ def parse(
             it for other systems' formats, which have their own rules.
         field: the name of the field, if the text is the value of a single field.
         text_fields: the YAML fields whose values stay as they are written; see `keep_as_text`.
-        warn: called for each value, such as `no` or `10.50`, that a free-form field converts,
-            and for each command that YAML changes.
+        warn: is never called.
 
     Raises:
-        AmbiguousValuesError: a free-form field has values that YAML would silently retype.
+        AmbiguousValuesError: YAML would retype values of a free-form field, or change a command.
         InvalidDocument: the text is too long, or is neither YAML nor JSON. It has one problem, with
             the line number.
     """
@@ -289,23 +288,20 @@ def parse(
             changed_commands=changed_commands if is_checked else None,
         ),
     )
-    if refused := [value for value in found if value.is_refused]:
-        reported = refused[:AMBIGUOUS_VALUES_REPORTED_MAX]
-        raise AmbiguousValuesError(_ambiguity_problem(value, name) for value in reported)
-    if warn:
-        for value in found[:AMBIGUOUS_VALUES_REPORTED_MAX]:
-            warn(_ambiguity_problem(value, name))
-        for problem in changed_commands[:AMBIGUOUS_VALUES_REPORTED_MAX]:
-            warn(replace(problem, field=f"{name}:{problem.field}"))
+    problems = [
+        *(_ambiguity_problem(value, name) for value in found),
+        *(replace(problem, field=f"{name}:{problem.field}") for problem in changed_commands),
+    ]
+    if problems:
+        raise AmbiguousValuesError(problems[:AMBIGUOUS_VALUES_REPORTED_MAX])
     return documents
 
 
 def _ambiguity_problem(value: AmbiguousValue, name: str) -> Problem:
     written = value.node.value[:60]
-    verb = "would be" if value.is_refused else "is"
     return Problem(
         f"{name}:{value.node.start_mark.line + 1}",
-        f"the unquoted value {written} {verb} read as {value.explicit[:60]}",
+        f"the unquoted value {written} would be read as {value.explicit[:60]}",
         f'put it in quotes if it is text, as "{written}", or write {value.explicit[:60]}',
     )
 
@@ -321,14 +317,8 @@ def with_explicit_values(text: str) -> str:
     """
     found: list[AmbiguousValue] = []
     _json_or_yaml(text, "text", partial(_Loader, found=found))
-    return _with_replacements(
-        text,
-        [
-            (node.end_mark.index, node.value, explicit)
-            for node, explicit, refused in found
-            if refused
-        ],
-    )
+    replacements = [(node.end_mark.index, node.value, explicit) for node, explicit in found]
+    return _with_replacements(text, replacements)
 
 
 def with_quoted_text(text: str) -> str:

@@ -67,7 +67,6 @@ def save_job(
 
     intent = f"save_{draft.identity}_{version}_{hash(str(document))}"
     job, warnings = save_form(console, draft, intent, write)
-    warnings += draft.warnings()
     draft.secrets.clear()  # the text continues from the merged version, without typed secrets
     draft.text = text_with(draft.text, document_to_save(draft, stored)[0])
     return job, warnings

@@ -14,8 +14,9 @@ from typing import Any, Final, Protocol
 import streamlit as st
 
 from app.console.widgets.format import plain
+from app.formats.ambiguous_values import FREE_FORM_FIELDS
 from app.formats.document import parse, write_yaml
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import InvalidDocument
 from engine.model.validation.checked import is_multiline_field
 
 Choices = Callable[[Iterable[str]], list[str]]
@@ -355,12 +356,12 @@ def read_yaml(text: str, field: str = "") -> Any:
     >>> read_yaml("- 1\n- a"), read_yaml("{"), read_yaml("")
     ([1, 'a'], '{', None)
     """
-    warnings: list[Problem] = []
     try:
-        value = next(iter(parse(text, "line", field=field, warn=warnings.append)), None)
+        value = next(iter(parse(text, "line", field=field)), None)
     except InvalidDocument:
         return text
-    return text if warnings and isinstance(value, bool) else value
+    is_word = isinstance(value, bool) and text.strip().lower() not in ("true", "false")
+    return text if is_word and field in FREE_FORM_FIELDS else value
 
 
 def _number(kind: Callable[[str], Any], text: str) -> Any:

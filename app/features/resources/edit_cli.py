@@ -13,7 +13,7 @@ from typing import Any, Final
 import typer
 
 from app.cli.output import write
-from app.cli.session import connected, print_notice, print_warning, refuse
+from app.cli.session import connected, print_notice, refuse
 from app.client.api import ApiClient
 from app.client.documents import SET_BY_CHRONOS, as_written
 from app.client.errors import ApiError, Unreachable
@@ -112,7 +112,7 @@ def _open_editor(file: Path) -> None:
 
 
 def _document(text: str) -> Json:
-    documents = parse(text, "the text", warn=print_warning)
+    documents = parse(text, "the text")
     if len(documents) != 1 or not isinstance(documents[0], dict):
         raise InvalidDocument(
             [

@@ -333,7 +333,7 @@ def publish(
     """Publish a custom template, or a new version of one, in a namespace."""
     with connected(context) as client:
         text = read_text(file)
-        documents = read_yaml(text, str(file), warn=lambda _: None)
+        documents = read_yaml(text, str(file))
         written = documents[0] if len(documents) == 1 and isinstance(documents[0], dict) else {}
         namespace = namespace or written.get("namespace") or home_namespace() or None
         if isinstance(written.get("code"), str):

@@ -16,7 +16,6 @@ from app.api.body import (
     read_json,
     text_of,
     unsupported,
-    warn_about_body,
 )
 from app.api.deps import (
     Key,
@@ -71,7 +70,7 @@ async def publish_template(
     """
     services = services_of(request)
     text = await _text_of(request)
-    loaded = read_yaml(text, warn=warn_about_body)
+    loaded = read_yaml(text)
     if len(loaded) != 1:
         raise invalid(
             "template", f"contains {len(loaded)} documents", "send one template at a time"

@@ -72,12 +72,18 @@ def test_what_chronos_writes_is_never_ambiguous(value: Any) -> None:
 
 
 @pytest.mark.parametrize("shape", DATA)
-def test_data_is_converted_with_a_warning(shape: str) -> None:
-    assert parse(shape % "[yes, off, 10_000]", "x") == parse(shape % "[true, false, 10000]", "x")
-    for written, read in {"10.50": 10.5, "007": 7, "2027_01": 202701, "0x1F": 31}.items():
-        warnings = []
-        assert parse(shape % written, "x", warn=warnings.append) == parse(shape % read, "x")
-        assert f"{written} is read as {read}" in str(*warnings)
+def test_data_is_converted_only_if_it_is_a_switch_or_a_quantity(shape: str) -> None:
+    usual = "[yes, off, no, 10_000, 0.50, {unit_price: 10.50}]"
+    explicit = "[true, false, false, 10000, 0.5, {unit_price: 10.5}]"
+    assert parse(shape % usual, "x") == parse(shape % explicit, "x")
+    for written in ("3.10", "007", "2027_01", "0x1F", "{version: 0.10}", "{countries: [se, no]}"):
+        with pytest.raises(AmbiguousValuesError, match="put it in quotes"):
+            parse(shape % written, "x")
+
+
+def test_a_long_command_is_read_as_it_was_exported() -> None:
+    document = {"dispatch": {"command": {"run": "echo" + " word" * 60}}}
+    assert parse(write_yaml(document), "x") == [document]
 
 
 @pytest.mark.parametrize("shape", USUALLY_TEXT)
@@ -133,7 +139,7 @@ def test_a_stored_workflow_keeps_its_meaning_and_its_comments() -> None:
     source = "name: w # für uns\ninputs: {dry: no, n: 007, v: 1.10}\nnodes: {a: {type: join}}\n"
     (stored,) = parse(source, "x", allow_ambiguous=True)
     text = workflow_source_text(stored | {"source": source})
-    assert text.startswith("name: w # für uns\ninputs: {dry: no, n: 007, v: 1.10}\n")
+    assert text.startswith("name: w # für uns\ninputs: {dry: no, n: 7, v: 1.1}\n")
 
 
 def test_a_template_reads_the_same_once_it_is_stored() -> None:
@@ -143,7 +149,7 @@ def test_a_template_reads_the_same_once_it_is_stored() -> None:
 
 
 def test_git_sync_refuses_ambiguous_values_only_in_chronos_documents() -> None:
-    github = b"on: {workflow_dispatch: {inputs: {a: {default: 1.10}}}}"
+    github = b"on: {workflow_dispatch: {inputs: {a: {default: 1.10}}}}\nrun: a\n  b"
     assert all(entry.ignored for entry in _documents_of("ci.yaml", "1", github))
     with pytest.raises(AmbiguousValuesError, match=r"w\.yaml:2"):
         list(_documents_of("w.yaml", "1", b"kind: policy\ncondition: {value: 007}"))

@@ -16,9 +16,11 @@ async def test_several_sql_statements_get_a_warning(client, statement, warns):
         assert ("several SQL" in saved.headers.get("X-Chronos-Warnings", "")) == warns
 
 
-async def test_an_input_that_is_rounded_gets_a_warning(client):
+async def test_an_input_that_would_be_rounded_is_refused(client):
     webhook = {"url": "http://127.0.0.1:9/${{inputs.v}}"}
     await client.post("/api/v1/jobs", json={"name": "a", "schedule": "@daily", "webhook": webhook})
     body = {"inputs": {"v": [89490200001234567890]}}
     started = await client.post("/api/v1/jobs/default/a/trigger", json=body)
-    assert "are rounded" in started.raise_for_status().headers["X-Chronos-Warnings"]
+    assert (started.status_code, "send it as a string" in started.text) == (400, True)
+    exact = {"inputs": {"v": [2**64 - 1, 10**20, "[89490200001234567890]"]}}
+    assert (await client.post("/api/v1/jobs/default/a/trigger", json=exact)).is_success

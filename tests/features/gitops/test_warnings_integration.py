@@ -11,20 +11,19 @@ pytestmark = pytest.mark.external
 
 
 async def test_warnings_stay_until_their_files_are_corrected(tmp_path):
-    workflow = "kind: workflow\nname: w\ninputs: {country: no}\nnodes: {a: {type: join}}\n"
+    workflow = "kind: workflow\nname: w\ninputs: {dry: no}\nnodes: {a: {type: join}}\n"
     async with synced_repository(tmp_path) as (forge, node):
         (forge.tree / "link.yaml").symlink_to("w.yaml")
-        forge.commit({"w.yaml": workflow, "other.yaml": "inputs: {a: no}"})
+        forge.commit({"w.yaml": workflow, "other.yaml": "inputs: {a: 007}"})
         plan = (await node.client.get("/api/v1/repositories/ops/-/plan")).json()["data"]
         await node.look()
         forge.commit({"a.yaml": job("a")})
         status = await node.now()
-        link, word = status["warnings"]
+        (link,) = status["warnings"]
         assert "commit the file itself" in link
-        assert word.startswith("w.yaml:3: the unquoted value no is read as false")
         assert (status["state"], len(status["ignored"])) == ("synced", 2)
-        assert plan["warnings"] == [link, word]
-        forge.commit({"link.yaml": None, "w.yaml": workflow.replace("no}", "'no'}")})
+        assert plan["warnings"] == [link]
+        forge.commit({"link.yaml": None})
         assert (await node.now())["warnings"] == []
 
 

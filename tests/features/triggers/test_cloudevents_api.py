@@ -111,11 +111,11 @@ async def test_invalid_events_are_refused(
     assert reason in response.text
 
 
-async def test_an_ambiguous_yaml_value_gets_a_warning(client: httpx.AsyncClient) -> None:
+async def test_an_ambiguous_yaml_value_is_refused(client: httpx.AsyncClient) -> None:
     headers = {"Content-Type": "application/yaml"}
     response = await client.post(EVENTS, content="agent: 007", headers=headers)
-    assert response.is_success
-    assert "007 is read as 7" in response.headers["X-Chronos-Warnings"]
+    assert response.status_code == 400
+    assert "007 would be read as 7" in response.text
 
 
 async def test_the_handshake_consents_only_for_callers_that_may_send(tmp_path: Path) -> None:

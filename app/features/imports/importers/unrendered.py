@@ -76,7 +76,7 @@ def _is_helm_template(text: str) -> bool:
     if not HELM_EXPRESSION.search(text):
         return False
     try:
-        parse(text, "")
+        parse(text, "", allow_ambiguous=True)
     except InvalidDocument:
         return True
     return False
