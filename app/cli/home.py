@@ -5,14 +5,15 @@ from __future__ import annotations
 from contextlib import closing, suppress
 from typing import Final
 
+from typer._click.core import Context
 from typer._click.globals import get_current_context
 
-from app.cli.session import print_warning
+from app.cli.session import FAILED_LOOKUP
 from app.client.errors import ApiError, Unreachable
 from app.config.environment import chosen_namespace
 from engine.core.errors import InvalidDocument
 
-TIMEOUT_S: Final = 2.0
+TIMEOUT_S: Final = 5.0
 _GLOBAL_WORDS: Final = ("calendar", "calendars", "cold-storage", "fleet")
 """The kinds and command groups without namespaces that are not named after a resource kind."""
 
@@ -23,7 +24,7 @@ def home_namespace(kind: str = "") -> str:
     if context is None or not context.find_root().obj:
         return ""
     if "home" not in context.meta:
-        context.meta["home"] = chosen_namespace() or _request_home(*context.find_root().obj[:2])
+        context.meta["home"] = chosen_namespace() or _request_home(context)
     if context.meta["home"] == "default" or kind in _GLOBAL_WORDS:
         return ""
     from engine.model.kinds import KINDS  # slow to import
@@ -34,7 +35,9 @@ def home_namespace(kind: str = "") -> str:
     return "" if is_global else str(context.meta["home"])
 
 
-def _request_home(url: str, api_key: str | None) -> str:
+def _request_home(context: Context) -> str:
+    """Look up the home namespace. After a failure, the command can send no further request."""
+    url, api_key, *_ = context.find_root().obj
     if api_key or "https://" in url:  # otherwise the caller has no key and no certificate
         from httpx import InvalidURL
 
@@ -48,5 +51,5 @@ def _request_home(url: str, api_key: str | None) -> str:
             try:
                 return client.auth.whoami().get("home_namespace", "default")
             except (ApiError, Unreachable) as error:
-                print_warning(f"using default, because your home namespace is unknown: {error}")
+                context.meta[FAILED_LOOKUP] = error
     return "default"

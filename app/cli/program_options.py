@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from app.cli.session import WRONG_USAGE, print_warning, refuse
+from app.cli.session import WRONG_USAGE, refuse
 
 
 class _Argument(NamedTuple):
@@ -25,11 +25,10 @@ class _Argument(NamedTuple):
 
 
 def check_program_options(command: Any, words: Sequence[str]) -> None:
-    """Refuse or warn if a command would take options that may be meant for its program.
+    """Refuse options that a command would take although they may be meant for its program.
 
-    The command's first plain word is a name, and its second is the program. The command's own
-    options after that remain its own. They get a warning, unless the program is a shell line in
-    quotes. Other options and a second schedule are refused.
+    The command's first plain word is a name, and its second is the program. Only the command's
+    required options may follow that, unless the program is a shell line in quotes.
     """
     arguments = [*_arguments(command, words)]
     plain = [index for index, argument in enumerate(arguments) if argument.is_plain]
@@ -37,25 +36,15 @@ def check_program_options(command: Any, words: Sequence[str]) -> None:
         return
     program, *rest = arguments[plain[1] :]
     is_shell_line = len(plain) == 2 and " " in program.words[0]
-    options = [argument.option for argument in arguments if argument.option]
-    needed = [option for option in options if option.required and options.count(option) == 1]
-    doubtful = [
-        argument
-        for argument in rest
-        if not (argument.is_plain or argument.is_separator) and argument.option not in needed
-    ]
     if is_shell_line and not any(argument.is_separator for argument in rest):
         return
-    remedy = f"put -- before {program.words[0]}, and the options of chronosctl before that"
-    for argument in doubtful:
-        if argument.option is None or argument.option.required:
+    options = [argument.option for argument in arguments if argument.option]
+    needed = [option for option in options if option.required and options.count(option) == 1]
+    for argument in rest:
+        if not argument.is_plain and argument.option not in needed:
             text = shlex.join(argument.words)
+            remedy = f"put -- before {program.words[0]}, and the options of chronosctl before that"
             refuse(f"{text} may be meant for the program; {remedy}", WRONG_USAGE)
-    if doubtful:
-        text = shlex.join(word for argument in doubtful for word in argument.words)
-        print_warning(f"{text} is not passed to the program; if it should be, {remedy}")
-    if any(argument.is_separator for argument in rest):
-        print_warning(f"-- is not passed to the program; if it should be, {remedy}")
 
 
 def _arguments(command: Any, words: Sequence[str]) -> Iterator[_Argument]:

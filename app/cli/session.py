@@ -27,6 +27,8 @@ WOULD_CHANGE: Final = 5
 TIMED_OUT: Final = 6
 """Like `WOULD_CHANGE`, this code is used only with `--detailed-exit-codes`."""
 
+FAILED_LOOKUP: Final = "failed_lookup"
+"""The key in a context's `meta` of the error with which the lookup of the home namespace failed."""
 INTERRUPT_WAIT_S: Final = 10
 
 Url = Annotated[
@@ -102,6 +104,7 @@ def connected(
             closing(ApiClient(url, api_key, timeout_s=timeout_s, confirmed=confirmed)) as client,
             collect_warnings(),
         ):
+            client.http.event_hooks["request"].append(lambda _: _raise_failed_lookup(context))
             notices: set[str] = set()
             client.http.event_hooks["response"].append(
                 lambda response: notices.update(response.headers.get_list("X-Chronos-Notice"))
@@ -236,6 +239,12 @@ def print_notice(text: str) -> None:
 def print_warning(warning: Problem | str) -> None:
     """Write a warning to standard error."""
     print_notice(f"warning: {warning}")
+
+
+def _raise_failed_lookup(context: typer.Context) -> None:
+    """Keep a command whose home namespace is unknown from acting on the namespace `default`."""
+    if error := context.meta.get(FAILED_LOOKUP):
+        raise error
 
 
 def refuse(text: str, code: int = REFUSED) -> NoReturn:

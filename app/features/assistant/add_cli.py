@@ -115,11 +115,8 @@ def add(
             for warning in command_warnings(run, directory, variables, is_here=is_here):
                 print_warning(warning)
         zone = timezone or client.auth.whoami()["timezone"]
-        stored = fields | {"timezone": zone} | schedule_fields(schedule, zone)
-        if timezone and stored["timezone"].lower() != timezone.lower():
-            print_warning(
-                f"--timezone {timezone} is ignored, because the schedule names {stored['timezone']}"
-            )
+        when = schedule_fields(schedule, zone, is_zone_given=bool(timezone))
+        stored = fields | {"timezone": zone} | when
         document: Any = {key: value for key, value in stored.items() if value}
         pack_code(client, [FileDocument(document, "--code")], dry_run=dry_run)
         job: Any = client.jobs.create(document, dry_run=dry_run)

@@ -12,7 +12,7 @@ from app.cli.home import home_namespace
 from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
-from app.cli.session import REFUSED, connected, print_notice, print_warning, refuse
+from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
 from app.cli.times import local_time, with_local_times
 from app.client.api import ApiClient
 from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
@@ -66,18 +66,20 @@ def ask(
     """
     text = " ".join(sentence)
     with connected(context) as client:
+        zone = timezone or client.auth.whoami()["timezone"]
         parsed = _parse_sentence(
             client,
             {
                 "input": text,
-                "timezone": timezone or client.auth.whoami()["timezone"],
+                "timezone": zone,
                 "namespace": namespace or home_namespace() or "default",
             },
         )
         if parsed["about"] == "past":
             if namespace:
-                print_warning(f'-n does not limit this question; add "in namespace {namespace}"')
-            _answer_question(client, text, timezone, limit, output)
+                remedy = f'write "in namespace {namespace}" instead'
+                refuse(f"-n cannot limit a question; {remedy}", WRONG_USAGE)
+            _answer_question(client, text, zone, limit, output)
         elif parsed["about"] == "failure":
             _explain_failure(client, text, namespace or "", output)
         elif output is not Output.TABLE:
@@ -123,10 +125,10 @@ def _refuse_unclear(message: str, choices: Sequence[str], missing: Sequence[str]
 
 
 def _answer_question(
-    client: ApiClient, question: str, timezone: str | None, limit: int, output: Output
+    client: ApiClient, question: str, timezone: str, limit: int, output: Output
 ) -> None:
     """Translate a question into SQL, then print the SQL and its result."""
-    statement = translate_question(client, question, timezone or "UTC")
+    statement = translate_question(client, question, timezone)
     _refuse_unclear(statement["message"], ())  # the message names the choices
     typer.echo(statement["sql"], err=True)
     if reading := statement["reading"]:

@@ -201,15 +201,15 @@ def test_a_table_fits_a_terminal_and_is_whole_in_a_pipe(monkeypatch, width):
 @pytest.mark.parametrize(
     ("line", "outcome"),
     [
-        ("a -s @daily -- mysqldump --user root shop", "silent"),
-        ("a /srv/backup.sh full -s @daily", "silent"),
-        ("a -s @daily --url http://a/ --timeout 1h", "silent"),
-        ("a -s @daily cd~/srv;~make --timeout 1h", "silent"),
-        ("a -s @daily /srv/backup.sh --timeout 1h", "warns"),
-        ("a -s @daily pg_dump shop --host=db1", "warns"),
-        ("a -s @daily npm run build -- --fast", "warns"),
-        ("a -s @daily mysqldump --user root shop", "warns"),
-        ("a -s @daily tail -n100 /var/log/syslog", "warns"),
+        ("a -s @daily -- mysqldump --user root shop", "accepts"),
+        ("a /srv/backup.sh full -s @daily", "accepts"),
+        ("a -s @daily --url http://a/ --timeout 1h", "accepts"),
+        ("a -s @daily cd~/srv;~make --timeout 1h", "accepts"),
+        ("a -s @daily /srv/backup.sh --timeout 1h", "refuses"),
+        ("a -s @daily pg_dump shop --host=db1", "refuses"),
+        ("a -s @daily npm run build -- --fast", "refuses"),
+        ("a -s @daily mysqldump --user root shop", "refuses"),
+        ("a -s @daily tail -n100 /var/log/syslog", "refuses"),
         ("a -s @daily curl -s http://a/", "refuses"),
         ("a -s @daily df -h", "refuses"),
     ],
@@ -221,7 +221,7 @@ def test_the_options_of_a_program_are_never_taken_silently(capsys, line, outcome
     except typer.Exit:
         assert outcome == "refuses"
     else:
-        assert outcome == ("warns" if capsys.readouterr().err else "silent")
+        assert (outcome, capsys.readouterr().err) == ("accepts", "")
 
 
 def test_a_job_is_paused_and_resumed_by_name(run):
@@ -255,14 +255,13 @@ def test_status_and_logs_show_the_output_of_runs(run, served_api_node):
     assert "did not run" in run("logs", "a", "--until", "1d").stderr
 
 
-def test_apply_shows_and_explains_what_yaml_makes_of_a_command(run):
+def test_apply_refuses_a_command_that_yaml_would_change(run):
     def apply(lines):
         return run("apply", "-f", "-", stdin=f"name: a\nschedule: daily\n{lines}\n")
 
-    negated = apply("command: ! test -e x")
-    assert "YAML drops the !" in negated.stderr
-    assert negated.stdout.endswith("created  test -e x\n")
-    assert "YAML joins the lines" in apply("command:\n  cd /tmp\n  touch x").stderr
+    assert "would drop the !" in apply("command: ! test -e x").stderr
+    assert "would join the lines" in apply("command:\n  cd /tmp\n  touch x").stderr
+    assert run("job", "get", "a").exit_code == 1
     assert "YAML" not in apply("command: |\n  cd /tmp\n  touch x").stderr
     assert "command: {run: ..., user: ...}" in apply("command: ls\nuser: root").stderr
     assert "begins with [" in apply("command: [ -x /opt/x ] && /opt/x").stderr
@@ -284,7 +283,8 @@ def test_resuming_by_name_ends_only_a_single_active_pause(run):
 def test_a_zone_in_words_never_overrides_a_given_one_silently(run, in_berlin):
     words, url = "daily at 9am Berlin time", "http://127.0.0.1:9/"
     added = run("job", "add", "a", "-s", words, "--timezone", "Asia/Tokyo", "--url", url)
-    assert (added.exit_code, "Asia/Tokyo" in added.stderr) == (0, True)
+    assert (added.exit_code, "Asia/Tokyo" in added.stderr) == (2, True)
+    run("job", "add", "a", "-s", words, "--url", url)
     assert run("job", "set", "a", f"schedule={words}", "timezone=UTC").exit_code == 2
     assert run("job", "set", "a", "schedule=daily at 9am Tokyo time").exit_code == 0
     assert "Asia/Tokyo" in run("run", "outstanding", "a", "--since", "00:00").stderr

@@ -6,11 +6,14 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
+from typer.testing import CliRunner
 
+from app.cli.main import app
 from app.cli.times import local_time
+from app.config.load import load_config
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.cluster import wait_for
-from tests.kit.fixtures.cli import Run
+from tests.kit.fixtures.cli import Run, server
 
 URL = "https://example.com/run"
 
@@ -55,6 +58,15 @@ def test_a_question_is_answered_and_its_sql_shown(run: Run) -> None:
     assert result.stdout.split() == ["runs", "0"]
     assert "Read as: Number of failed runs finished on" in result.stderr
     assert run("ask", "failures per day in the last 7 days").exit_code == 0
+    refused = run("ask", "how many runs failed today?", "-n", "shop")
+    assert (refused.exit_code, refused.stdout) == (2, "")
+
+
+def test_a_question_uses_the_time_zone_of_the_cluster(tmp_path: Path) -> None:
+    flags = {"cluster": {"data_dir": str(tmp_path)}, "scheduler": {"timezone": "Asia/Tokyo"}}
+    with server(tmp_path, load_config(None, flags)) as served:
+        question = ["--url", served.url, "ask", "failures per day in the last 7 days"]
+        assert "Asia/Tokyo" in CliRunner().invoke(app, question).stderr
 
 
 @pytest.mark.slow
