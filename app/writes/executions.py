@@ -102,7 +102,7 @@ class Executions:
         run's trace links to `traceparent`, once all nodes can store it.
 
         Raises:
-            InvalidDocument: the job takes no inputs, or the inputs are invalid.
+            InvalidDocument: an input is invalid, or the job does not read it.
             Refused: the job does not exist, is already running and forbids overlap, or is denied by
                 a policy.
         """
@@ -123,10 +123,7 @@ class Executions:
             traceparent=valid_traceparent(traceparent),
             inputs=await self._stored_inputs(job, inputs or {}),
         )
-        execution = await self._start(command, actor, request_id)
-        if inputs:
-            _warn_about_unread_inputs(job, inputs)
-        return execution
+        return await self._start(command, actor, request_id)
 
     async def restart(
         self,
@@ -470,6 +467,8 @@ class Executions:
             if job.spec.declared_inputs and self._view.cipher:  # a default may be sensitive
                 await self._view.cipher.ensure_key()
             change = await asyncio.to_thread(self._request, job, command)
+            if command.inputs and not command.repeats:
+                _check_inputs_are_read(job, command.inputs)
             self._check_policies(job, change)
             self._check_residency(job)
             command = await asyncio.to_thread(self._compared_with_work, job, command)
@@ -511,13 +510,28 @@ def _check_input_names(job: Job, inputs: Mapping[str, Any]) -> None:
         raise InvalidDocument([Problem("inputs", "are not read by this job", hint)])
 
 
-def _warn_about_unread_inputs(job: Job, inputs: Mapping[str, Any]) -> None:
-    for name in unread_inputs(job.spec, inputs):
-        message = (
-            f"{job.name}: the input {name} is ignored, because nothing in the job reads it; to run "
-            f"the job for another day, use chronosctl job run {job.namespace}/{job.name} --date DAY"
-        )
-        add_warning("job", (job.namespace, job.name), f"inputs.{name}", message)
+def _check_inputs_are_read(job: Job, inputs: Mapping[str, Any]) -> None:
+    """Refuse the inputs that nothing in a job reads.
+
+    A declared one, such as a ticket number, may only be meant for the run's record. That does not
+    hold for a date, with which the caller expects the work of that day.
+    """
+    recorded = {
+        declared.name
+        for declared in job.spec.declared_inputs
+        if "date" not in (declared.name, declared.type)
+    }
+    hint = (
+        "leave it out; to run the job for another day, use "
+        f"chronosctl job run {job.namespace}/{job.name} --date DAY"
+    )
+    InvalidDocument.raise_if_any(
+        [
+            Problem(f"inputs.{name}"[:100], "is not read by this job", hint)
+            for name in unread_inputs(job.spec, inputs)
+            if name not in recorded
+        ]
+    )
 
 
 class _AlreadyRan(Exception):

@@ -101,17 +101,24 @@ class FireTimes:
         return view.handover(job.id, spec, now) if is_move else None
 
     def overdue(self, spec: JobSpec) -> Instant | None:
-        """Return the past time of a new one-time job if it should still run, or else warn.
-
-        A job that deletes itself, or that regions share, may look new although it has already run.
-        """
+        """Return the past time of a new one-time job if it should still run, or else warn."""
         fire = self._passed(spec)
-        may_have_run = spec.after_last_run is AfterLastRun.DELETE or spec.region_config is not None
         earliest = self._store.now_us() - max(REQUEST_DELAY_US_MAX, spec.catch_up_us or 0)
-        if fire is not None and fire >= earliest and not may_have_run:
+        if fire is not None and fire >= earliest and not _may_have_run(spec):
             return fire
         self.warn_if_passed(spec)
         return None
+
+    def check_not_passed(self, spec: JobSpec) -> None:
+        """Refuse a newly written one-time schedule that would never run.
+
+        Raises:
+            InvalidDocument: its time has passed.
+        """
+        if self._passed(spec) is not None and not _may_have_run(spec):
+            reason = f"the time of {spec.schedule} has passed, so the job would never run"
+            hint = "choose a later time, or set enabled to false"
+            raise InvalidDocument([Problem("schedule", reason, hint)])
 
     def warn_if_passed(self, spec: JobSpec) -> None:
         """Add a warning to the response if the time of a one-time job has passed."""
@@ -178,6 +185,11 @@ class FireTimes:
             reason,
             Reason.OTHER_REGION if regions else Reason.SUPERSEDED,
         )
+
+
+def _may_have_run(spec: JobSpec) -> bool:
+    """Return whether a job may look new after it has run, as it deletes itself or is shared."""
+    return spec.after_last_run is AfterLastRun.DELETE or spec.region_config is not None
 
 
 def _effects(job: Job, handover: Handover, now: Instant) -> Iterator[tuple[str, Instant | None]]:

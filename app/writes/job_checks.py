@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from engine.core.errors import Problem
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.job import Job, JobSpec, MissedRunPolicy
 from engine.model.machine import Machine
 from engine.model.repository_sync import SyncedResource
@@ -53,18 +54,58 @@ def job_warnings(view: View, spec: JobSpec, node: Machine | None) -> Iterator[tu
         yield "as_cron", "as_cron has an effect only on commands; remove it"
     if spec.as_cron and (reason := why_cannot_run(view, spec, node)):
         yield "dispatch", reason
-    if isinstance(spec.mail_output, str) and not is_login(spec.target):
-        yield "mail_output", "only a command can name recipients, so the alert channels are used"
-    elif isinstance(spec.mail_output, str) and not mail_channels(view, spec.namespace):
+    names_recipients = isinstance(spec.mail_output, str) and is_login(spec.target)
+    if names_recipients and not mail_channels(view, spec.namespace):
         command = "chronosctl alert channel set mail 'smtp://HOST?to=ADDRESS'"
         yield "mail_output", f"output is not mailed until there is an email channel: {command}"
+
+
+def check_ignored_fields(document: Mapping[str, Any], spec: JobSpec, stored: Job | None) -> None:
+    """Refuse the fields that would not do what they say, unless the stored job has them already.
+
+    Raises:
+        InvalidDocument: the document has such fields.
+    """
+    before = stored.spec if stored else None
+    problems = [
+        *_unused_retry_policy(document, spec, before),
+        *_unused_recipients(spec, before),
+        *_declarations_as_defaults(spec, before),
+    ]
+    InvalidDocument.raise_if_any(problems)
+
+
+def _unused_retry_policy(
+    document: Mapping[str, Any], spec: JobSpec, before: JobSpec | None
+) -> Iterator[Problem]:
+    written = document.get("retry_policy")
+    is_unused = written and "max_attempts" not in written and spec.retry_policy.max_attempts == 1
+    if is_unused and not (before and before.retry_policy == spec.retry_policy):
+        reason = "has no effect, because this job has one attempt by default"
+        yield Problem("retry_policy", reason, "set max_attempts")
+
+
+def _unused_recipients(spec: JobSpec, before: JobSpec | None) -> Iterator[Problem]:
+    is_unused = isinstance(spec.mail_output, str) and not is_login(spec.target)
+    is_stored = before and before.mail_output == spec.mail_output and not is_login(before.target)
+    if is_unused and not is_stored:
+        hint = "write true to send the output to the job's alert channels"
+        yield Problem("mail_output", "only a command can name recipients", hint)
+
+
+def _declarations_as_defaults(spec: JobSpec, before: JobSpec | None) -> Iterator[Problem]:
+    stored = before.declared_inputs if before else ()
+    for declared in () if spec.inputs else spec.declared_inputs:
+        if looks_like_declaration(declared.default) and declared not in stored:
+            hint = "write inputs as a list, such as [{name: day, type: date}]"
+            yield Problem(f"inputs.{declared.name}", "types can only be declared in a list", hint)
 
 
 def surprising_fields(
     document: Mapping[str, Any], spec: JobSpec, stored: Job | None
 ) -> Iterator[Problem]:
     """Yield a warning for each field that is ignored, or whose absence may surprise the user."""
-    yield from _fields_without_effect(document, spec)
+    yield from _fields_without_effect(spec)
     if stored is None:
         return
     if document.get("schedule_seed") not in (None, "", spec.schedule_seed or stored.id):
@@ -75,12 +116,7 @@ def surprising_fields(
         yield Problem("enabled", "the job stays disabled", hint)
 
 
-def _fields_without_effect(document: Mapping[str, Any], spec: JobSpec) -> Iterator[Problem]:
-    policy = document.get("retry_policy")
-    if policy and "max_attempts" not in policy and spec.retry_policy.max_attempts == 1:
-        yield Problem(
-            "retry_policy", "the job has one attempt, so it is not retried", "set max_attempts"
-        )
+def _fields_without_effect(spec: JobSpec) -> Iterator[Problem]:
     if spec.covers and spec.missed_run_policy is not MissedRunPolicy.EXECUTE_ALL:
         reason = f"with {spec.missed_run_policy}, missed periods wait for a repair"
         yield Problem("missed_run_policy", reason, "remove it to catch up on all of them")

@@ -12,7 +12,6 @@ from app.writes.dependency_warnings import check_upstream_names, dependency_warn
 from app.writes.job_checks import job_warnings, surprising_fields
 from app.writes.policies import add_warning, warn
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.defaults import Defaults
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job, JobSpec, unsaved_job
@@ -60,11 +59,6 @@ class JobParser:
             from engine.model.jobs.inputs_document import check_new_values  # few jobs have any
 
             check_new_values(spec, stored.spec if stored else None)
-        for declared in () if spec.inputs else spec.declared_inputs:
-            if looks_like_declaration(declared.default):
-                reason = f"the input {declared.name} has a default that looks like a declaration"
-                hint = "declare inputs in a list, such as [{name: day, type: date}]"
-                warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
         if spec.catch_up_us and spec.labels and unsaved_job(spec).max_wait_us is None:
             reason = "catch_up_window does not limit how long a run waits for a worker"
             warn(spec, Problem("catch_up_window", reason, "set the command's max_wait for that"))

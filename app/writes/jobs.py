@@ -15,17 +15,22 @@ from app.writes.early_readers import check_early_readers
 from app.writes.fire_times import FireTimes
 from app.writes.followed_jobs import check_creation, check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
-from app.writes.job_checks import why_git_reverts
+from app.writes.job_checks import check_ignored_fields, why_git_reverts
 from app.writes.job_parser import JobParser
 from app.writes.namesakes import DeletedJob
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
-from app.writes.renames import check_not_renamed, check_rename_has_effect, with_renamed_dependents
+from app.writes.renames import (
+    check_id_is_unused,
+    check_not_renamed,
+    check_rename_has_effect,
+    with_renamed_dependents,
+)
 from app.writes.secret_holders import holders_after, written_credentials
 from app.writes.secrets_in_values import check_secrets_in_values
-from app.writes.selectors import scoped_job, warn_about_reach
+from app.writes.selectors import scoped_job
 from app.writes.timed_edits import TimedEdits
 from engine.core import limits
 from engine.core.clock import Clock
@@ -183,6 +188,7 @@ class Jobs:
                     check_creation(self._view, new.spec, actor)
                 if not (restores or shared):  # another region has already accepted a shared job
                     check_deleted_folders(self._view, [new.spec for new in command.jobs])
+                    self._check_will_run(command.jobs)
                 written = [(new.spec, new.enabled) for new in command.jobs]
                 self._policies.check_jobs(written)
                 self._check(written)
@@ -251,8 +257,8 @@ class Jobs:
             hint = "move the first job of the chain without a trial"
             raise InvalidDocument([Problem("schedule", reason, hint)])
         if shared is None and not is_restored:
+            check_ignored_fields(document, spec, job)
             spec = scoped_job(self._view, spec, job.spec, actor, document if said is None else said)
-        warn_about_reach(self._view, spec)
         if shared is not None:
             spec = structs.replace(spec, written=shared.written)
         else:
@@ -266,6 +272,8 @@ class Jobs:
             proposed = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
             self._proposer.check(proposed, actor)
             check_edit(self._view, job, spec, actor, enabled=enabled)
+            if enabled and spec.schedule != job.spec.schedule and not (shared or is_restored):
+                self._fires.check_not_passed(spec)
             # The node's own edits, such as rebalancing, also count only new violations.
             before = job if is_kept or not isinstance(actor, Caller) else None
             self._policies.check_jobs([(spec, enabled)], before)
@@ -497,7 +505,8 @@ class Jobs:
                     spec = structs.replace(spec, written=identity.written)
                 else:
                     spec = scoped_job(self._view, spec, None, actor, document)
-                    warn_about_reach(self._view, spec)
+                    check_id_is_unused(self._view, document)
+                    check_ignored_fields(document, spec, restores.kept if restores else None)
                     check_request(spec)
                     check_command_passwords(spec, restores.kept if restores else None)
                     check_early_readers(spec, None)
@@ -523,6 +532,12 @@ class Jobs:
                 problems[position] = _with_batch_index(error.problems, position, len(documents))
         InvalidDocument.raise_if_any([each for key in sorted(problems) for each in problems[key]])
         return CreateJobs(jobs=tuple(news[position] for position in sorted(news)))
+
+    def _check_will_run(self, jobs: Sequence[NewJob]) -> None:
+        """Refuse one-time jobs that are too late. An exported one has a seed, and may have run."""
+        for new in jobs:
+            if new.enabled and new.next_us is None and not new.spec.schedule_seed:
+                self._fires.check_not_passed(new.spec)
 
     def _check_key(self, spec: JobSpec, own_id: str = "") -> None:
         """Reject a heartbeat key that another job uses, as one of the two would lose its pings.

@@ -8,7 +8,6 @@ from typing import Any
 
 from msgspec import json, structs
 
-from app.writes.policies import add_warning
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.pipelines import pipeline_file
@@ -28,18 +27,20 @@ def job_for(view: View, document: Mapping[str, Any]) -> Job | None:
 
 
 def check_not_renamed(view: View, document: Mapping[str, Any]) -> None:
-    """Refuse a new job whose `renamed_from` still exists, and warn if it has another job's ID."""
-    original = view.job(document["id"]) if isinstance(document.get("id"), str) else None
-    namespace, name = document.get("namespace") or "default", document.get("name")
-    if original and original.namespace == namespace and original.name != name:
-        message = (
-            f"{name} has the ID of {original.name}, but becomes a second job; to rename that job "
-            f"instead, write renamed_from: {original.name}"
-        )
-        add_warning("job", (namespace, str(name)), "id", message)
+    """Refuse a new job whose `renamed_from` still exists."""
     if (former := former_name(document)) and view.job(former):
         hint = "rename it with chronosctl apply, or remove the field to create a second job"
         raise InvalidDocument([Problem("renamed_from", f"the job {former} still exists", hint)])
+
+
+def check_id_is_unused(view: View, document: Mapping[str, Any]) -> None:
+    """Refuse a new job that has the ID of another job of its namespace, as both would run."""
+    original = view.job(document["id"]) if isinstance(document.get("id"), str) else None
+    namespace, name = document.get("namespace") or "default", document.get("name")
+    if original and original.namespace == namespace and original.name != name:
+        reason = f"{name} has the ID of {original.name}, but would be a second job"
+        hint = f"to rename that job, write renamed_from: {original.name}; to keep both, remove id"
+        raise InvalidDocument([Problem("id", reason, hint)])
 
 
 def check_rename_has_effect(view: View, job: Job, document: Mapping[str, Any]) -> None:

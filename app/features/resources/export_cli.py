@@ -141,12 +141,15 @@ def export(
 def _jobs(
     client: ApiClient, namespace: str | None, host: str | None, *, compact: bool
 ) -> list[Any]:
-    """Return the jobs. Those whose fire times derive from their ID get it as their seed."""
+    """Return the jobs. Those whose fire times derive from their ID get it as their seed.
+
+    So do one-time jobs, which another cluster would otherwise refuse once their time has passed.
+    """
     jobs: list[Any] = [*client.jobs.list(namespace=namespace, host=host, compact=True)]
     for job in jobs:
         if compact:
             job["compact"] = shortest_document(client, job)
-        if depends_on_job_id(job["schedule"]):
+        if depends_on_job_id(job["schedule"]) or job["schedule"].startswith(("@at", "at(")):
             (job["compact"] if compact else job).setdefault("schedule_seed", job["id"])
     return jobs
 

@@ -26,6 +26,8 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
             options.pop("timeout", None)
         if "timeout" in job.spec.written:  # it states the default, as a policy may require
             options["timeout"] = full["timeout"]
+        if "retry_policy" in options and job.spec.retry_policy.max_attempts == 1:
+            options["retry_policy"]["max_attempts"] = 1  # the other settings are refused without it
         if job.spec.has_schedule or job.spec.timezone != (defaults.timezone or "UTC"):
             options["timezone"] = full["timezone"]  # another cluster may have another default
         compact = required | {

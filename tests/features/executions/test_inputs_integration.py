@@ -290,11 +290,11 @@ def test_a_request_bin_previews_the_default_inputs(node):
     assert "/north" in str(post(node, "bins/default/b/-/captures", job="default/previewed"))
 
 
-def test_a_mapping_of_declarations_gets_a_warning(node):
+def test_a_mapping_of_declarations_is_refused(node):
     nodes, inputs = {"a": step("transform", output=1)}, {"day": {"type": "date"}}
     workflow = {"name": "mapped", "nodes": nodes, "inputs": inputs}
     response = httpx.post(f"{node.url}/api/v1/workflows", json=workflow)
-    assert "declaration" in str(response.headers)
+    assert (response.status_code, "declared in a list" in response.text) == (400, True)
 
 
 def test_errors_and_edited_reruns_do_not_expose_or_replace_a_sensitive_input(node, folder):

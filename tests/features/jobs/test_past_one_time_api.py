@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import closing
 
 import pytest
@@ -17,23 +18,37 @@ def one_time(at_us, url="http://127.0.0.1:9/"):
 
 
 @pytest.mark.parametrize(
-    ("age_s", "fields", "is_due"),
+    ("age_s", "fields", "outcome"),
     [
-        (1, {}, True),
-        (600, {}, False),
-        (600, {"catch_up_window": "1h"}, True),
-        (7200, {"catch_up_window": "1h"}, False),
-        (1, {"after_last_run": "delete"}, False),
+        (1, {}, "due"),
+        (600, {}, "refused"),
+        (600, {"catch_up_window": "1h"}, "due"),
+        (7200, {"catch_up_window": "1h"}, "refused"),
+        (1, {"after_last_run": "delete"}, "stored"),
+        (600, {"enabled": False}, "stored"),
     ],
 )
-async def test_a_new_job_is_either_due_or_gets_a_warning(tmp_path, age_s, fields, is_due):
+async def test_a_new_job_is_due_or_refused_unless_it_may_have_run(tmp_path, age_s, fields, outcome):
     async with scratch_api_node(tmp_path) as (api_node, client):
-        at_us = api_node.store.now_us() - age_s * SECOND_US
+        view, at_us = api_node.store.view, api_node.store.now_us() - age_s * SECOND_US
         response = await client.post("/api/v1/jobs", json=one_time(at_us) | fields)
-        assert api_node.store.view.next_us(response.json()["data"]["id"]) == (
-            at_us if is_due else None
-        )
-        assert ("has passed" in str(response.headers)) is not is_due
+        expected = {"due": [at_us], "stored": [None], "refused": []}[outcome]
+        assert [view.next_us(job.id) for job in view.jobs()] == expected
+        assert ("would never run" in response.text) == (outcome == "refused")
+
+
+def test_a_job_whose_time_has_passed_can_be_edited_and_exported_but_not_moved_back(run):
+    job = one_time(SystemClock().now_us() - 86_400 * SECOND_US) | {"enabled": False}
+    assert run("apply", "-f", "-", stdin=json.dumps(job)).exit_code == 0
+    assert run("job", "enable", "once").exit_code == 0
+    assert run("job", "set", "once", "description=done").exit_code == 0
+    assert (
+        "would never run" in run("job", "set", "once", "schedule=@at 2020-01-01T00:00:00Z").output
+    )
+    exported = run("config", "export").stdout
+    assert "unchanged" in run("apply", "-f", "-", stdin=exported).stdout
+    assert run("delete", "job", "once").exit_code == 0
+    assert "created" in run("apply", "-f", "-", stdin=exported).stdout
 
 
 @pytest.mark.slow

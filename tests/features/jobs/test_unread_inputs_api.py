@@ -1,13 +1,6 @@
-"""Tests for the warning about an input that a job does not read."""
-
-import json
+"""Tests for the refusal of an input that a job does not read."""
 
 import pytest
-
-WARNING = (
-    "a: the input date is ignored, because nothing in the job reads it; "
-    "to run the job for another day, use chronosctl job run default/a --date DAY"
-)
 
 
 @pytest.mark.parametrize(
@@ -26,13 +19,22 @@ WARNING = (
         ),
     ],
 )
-async def test_an_input_that_nothing_reads_gets_a_warning(client, body, declared, is_read):
+async def test_an_input_that_nothing_reads_is_refused(api_node, client, body, declared, is_read):
     webhook = {"url": "http://127.0.0.1:9/", "method": "POST", "body": body}
     job = {"name": "a", "schedule": "@daily", "webhook": webhook, "inputs": declared}
     assert (await client.post("/api/v1/jobs", json=job)).status_code == 201
     response = await client.post(
         "/api/v1/jobs/default/a/trigger", json={"inputs": {"date": "2027-01-15"}}
     )
-    assert response.is_success, response.text
-    warnings = json.loads(response.headers.get("X-Chronos-Warnings", "[]"))
-    assert [warning["message"] for warning in warnings] == ([] if is_read else [WARNING])
+    assert response.status_code == (202 if is_read else 400)
+    assert ("job run default/a --date DAY" in response.text) is not is_read
+    assert len(api_node.store.view.open_executions()) == is_read
+
+
+@pytest.mark.parametrize(("declared", "status"), [([], 400), ([{"name": "ticket"}], 202)])
+async def test_only_a_declared_input_can_be_given_for_the_record(client, declared, status):
+    webhook = {"url": "http://127.0.0.1:9/${{ run.date }}"}
+    job = {"name": "a", "schedule": "@manually", "webhook": webhook, "inputs": declared}
+    assert (await client.post("/api/v1/jobs", json=job)).status_code == 201
+    response = await client.post("/api/v1/jobs/default/a/trigger", json={"inputs": {"ticket": 7}})
+    assert response.status_code == status
