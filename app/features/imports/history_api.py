@@ -36,7 +36,7 @@ _FIELDS = ("label", "executions", "dry_run", "namespace", "job_mapping")
 async def import_history(request: Request, key: Key) -> Reply[HistoryImported]:
     """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
-    A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label. `completed_at`
+    A batch may have up to 5,000 runs and 4 MB. Each run is imported only once. `completed_at`
     is required, and `refusals` lists the invalid rows. `jobs` lists the job that each name was
     matched to. A 409 means that another import with the same label is in progress: retry.
     """
@@ -57,6 +57,8 @@ async def import_history(request: Request, key: Key) -> Reply[HistoryImported]:
     await run_in_threadpool(batch.use_stored_identities, node.history)
     done = Imported(0, ())
     if batch.rows:
+        latest = node.view.latest_import_index()
+        known = await run_in_threadpool(batch.stored_under_other_labels, node.history, latest)
         done = await services.gate.writer(ImportWrites).take(
             label,
             [row.run for row in batch.rows],
@@ -64,6 +66,7 @@ async def import_history(request: Request, key: Key) -> Reply[HistoryImported]:
             request_id=key,
             dry_run=dry_run,
             owners=[row.owner for row in batch.rows],
+            known=known,
         )
     duplicates = [batch.rows[index] for index in done.repeated]
     return answer(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from app.client.source_names import SourceName
 from app.features.imports.history_jobs import JobMatch, JobResolver
 from app.features.imports.history_schemas import HistoryJob, RefusedRow
-from app.features.imports.writes import candidate_ids, owner_of
-from engine.core.errors import InvalidDocument
-from engine.core.ids import Instant
+from app.features.imports.writes import WAIT_S, candidate_ids, owner_of
+from engine.core.errors import InvalidDocument, NotReady
+from engine.core.ids import Instant, imported_job_id
 from engine.guard.namespace_set import NamespaceSet
+from engine.history.queries.imported import StoredImport, runs_of_other_imports
 from engine.history.readable import fetch_all
 from engine.model.runs.finished_run import FinishedRun, parse_finished
 from engine.state.messages.imports import ImportedJob
@@ -113,6 +114,33 @@ class HistoryBatch:
             if row.alias and job_id == row.owner.id:
                 self.rows[aliases[run_id]] = row._replace(run=row.alias)
 
+    def stored_under_other_labels(self, history: History, through: int) -> set[int]:
+        """Return the indexes of the rows that other imports, up to a log entry, have stored.
+
+        Raises:
+            NotReady: this node's history lacks that entry.
+        """
+        if not history.wait_for(through, WAIT_S):
+            raise NotReady("this node's run history has not caught up yet; retry after a moment")
+        by_times = defaultdict[tuple[Instant, Instant], list[StoredImport]](list)
+        with history.cursor() as db:
+            ends_us = {row.run.completed_us for row in self.rows}
+            for stored in runs_of_other_imports(db, self._label, ends_us):
+                by_times[stored.scheduled_us, stored.completed_us].append(stored)
+        return {
+            index
+            for index, row in enumerate(self.rows)
+            for stored in by_times[row.run.due_us or row.run.scheduled_us, row.run.completed_us]
+            if self._has_same_job(row, stored) and not _has_other_run_id(row, stored)
+        }
+
+    def _has_same_job(self, row: ValidRow, stored: StoredImport) -> bool:
+        """Compare the jobs. One that does not exist here has another ID under each label."""
+        name = row.owner.namespace, row.owner.name
+        is_unknown = row.owner.id == imported_job_id(self._label, *name)
+        job_id = imported_job_id(stored.label, *name) if is_unknown else row.owner.id
+        return stored.job_id == job_id
+
     def report(self, history: History, duplicates: Sequence[ValidRow]) -> list[HistoryJob]:
         """Return each job name with its job, and how many duplicates are stored under another."""
         rows = {
@@ -135,6 +163,13 @@ class HistoryBatch:
             }
             for source, (job, match, _) in self._matches.items()
         ]
+
+
+def _has_other_run_id(row: ValidRow, stored: StoredImport) -> bool:
+    """Return whether both runs came with an ID, and these differ. Only a hash of it is stored."""
+    runs = (row.run, row.alias) if row.alias else (row.run,)
+    is_candidate = any(stored.id in candidate_ids(stored.label, run) for run in runs)
+    return bool(row.run.run_id) and not is_candidate
 
 
 def _stored_jobs(history: History, run_ids: Collection[str]) -> list[tuple[str, str]]:

@@ -73,10 +73,7 @@ def history(
     label: Annotated[
         str,
         typer.Option(
-            help=(
-                "Name of this import, by default the file name. Repeating an import under the "
-                "same name adds no duplicates."
-            )
+            help="Name under which this import can be deleted. Defaults to the file name."
         ),
     ] = "",
     job: Annotated[

@@ -1,11 +1,11 @@
-"""Imports finished runs from other systems into the history, once per import label."""
+"""Imports finished runs from other systems into the history, each only once."""
 
 from __future__ import annotations
 
 import asyncio
 import hashlib
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -53,11 +53,13 @@ class ImportWrites:
         request_id: str,
         dry_run: bool = False,
         owners: Sequence[ImportedJob] = (),
+        known: Collection[int] = (),
     ) -> Imported:
         """Import finished runs into the history, skipping those already imported under the label.
 
         `owners` has the job of each run, by default the one with the run's name. A run is
-        identified by its own name, so that renaming its job does not cause duplicates.
+        identified by its own name, so that renaming its job does not cause duplicates. `known` has
+        the indexes of the runs that are stored under other labels, which are skipped too.
 
         Raises:
             InvalidDocument: the label is invalid, or the batch is empty or too large.
@@ -80,7 +82,8 @@ class ImportWrites:
         for number in range(TRIES):
             latest = self._view.last_import(label)
             upto, existing = await asyncio.to_thread(self._find, label, candidates, latest, WAIT_S)
-            ids = _assign_ids(runs, names, existing)
+            assigned = enumerate(_assign_ids(runs, names, existing))
+            ids = [None if index in known else run_id for index, run_id in assigned]
             repeated = tuple(index for index, identity in enumerate(ids) if identity is None)
             fresh = len(runs) - len(repeated)
             if dry_run or not fresh:

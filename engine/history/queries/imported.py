@@ -1,13 +1,15 @@
-"""Looks up jobs that exist only as the names on imported runs."""
+"""Looks up imported runs, and the jobs that exist only as the names on them."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 import duckdb
 
-from engine.core.ids import JobId, imported_job_id
+from engine.core.ids import ExecutionId, Instant, JobId, imported_job_id
+from engine.history.retention.requests import read_deletions
+from engine.history.storage.run_rows import imported_by
 from engine.history.storage.sqlfiles import sql
 
 
@@ -17,6 +19,40 @@ class ImportedName(NamedTuple):
     id: JobId
     namespace: str
     name: str
+
+
+class StoredImport(NamedTuple):
+    """An imported run in the history."""
+
+    id: ExecutionId
+    label: str
+    job_id: JobId
+    scheduled_us: Instant
+    completed_us: Instant
+
+
+def runs_of_other_imports(
+    db: duckdb.DuckDBPyConnection, label: str, ends_us: Collection[Instant]
+) -> Iterator[StoredImport]:
+    """Yield the runs under other labels that ended at these times, except for deleted ones."""
+    deletions, prefix = read_deletions(db), imported_by("")
+    rows = db.execute(
+        "SELECT id, node_id, job_id, epoch_us(scheduled_time), epoch_us(completed_at), namespace, "
+        "raft_index FROM executions WHERE starts_with(node_id, ?) AND node_id != ? "
+        "AND completed_at BETWEEN make_timestamp(?::BIGINT) AND make_timestamp(?::BIGINT) "
+        "AND epoch_us(completed_at) IN (SELECT unnest(?))",
+        [prefix, imported_by(label), min(ends_us), max(ends_us), list(ends_us)],
+    ).fetchall()
+    for run_id, node, job_id, scheduled_us, completed_us, namespace, index in rows:
+        other = node.removeprefix(prefix)
+        is_deleted = any(
+            other in deletion.labels
+            and deletion.namespace in ("", namespace)
+            and index <= deletion.log_index
+            for deletion in deletions
+        )
+        if not is_deleted:
+            yield StoredImport(run_id, other, job_id, scheduled_us, completed_us)
 
 
 def imported_names(

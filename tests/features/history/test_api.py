@@ -30,9 +30,8 @@ async def call(client, path, document=None, method="POST"):
 
 
 async def import_runs(api_node, client, label, count, namespace="shop", error_bytes=0):
-    ends = (
-        rfc3339(api_node.clock.now_us() // DAY_US * DAY_US - 1_000_000 * n) for n in range(count)
-    )
+    last_us = api_node.clock.now_us() // DAY_US * DAY_US - 1_000 * sum(label.encode())
+    ends = (rfc3339(last_us - 1_000_000 * n) for n in range(count))
     runs = [
         {"namespace": namespace, "job_name": "a", "status": "failed", "completed_at": end}
         | {"error": os.urandom(error_bytes).hex()}

@@ -80,7 +80,7 @@ def test_all_nodes_store_each_imported_row_once_despite_failover(tmp_path: Path)
         assert first == second == third
         assert len({identity for identity, _ in first}) == ROWS
         for number, node in enumerate(nodes.nodes):
-            body = {"label": f"new-{number}", "executions": rows[:1]}
+            body = {"label": f"new-{number}", "executions": [rows[0] | {"job_name": f"j{number}"}]}
             node.request("POST", "/api/v1/history/import", json=body)
             count = {"sql": "SELECT count(*) FROM executions"}
             result = nodes.nodes[number - 1].request("POST", "/api/v1/sql", json=count)

@@ -82,10 +82,34 @@ async def test_concurrent_imports_do_not_duplicate_rows(
     assert (await list_runs(api_node, client))["total"] == 20
 
 
-async def test_deduplication_is_per_label(api_node: ApiNode, client: httpx.AsyncClient) -> None:
+@pytest.mark.parametrize("has_job", [False, True])
+@pytest.mark.parametrize(
+    ("first", "second", "total"),
+    [
+        ({}, {}, 1),
+        ({}, {"run_id": "a"}, 1),
+        ({"run_id": "a"}, {}, 1),
+        ({"run_id": "a"}, {"run_id": "a"}, 1),
+        ({"run_id": "a"}, {"run_id": "b"}, 2),
+        ({}, {"job_name": "refunds"}, 2),
+    ],
+)
+async def test_a_run_is_not_imported_again_under_another_label(
+    api_node: ApiNode, client: httpx.AsyncClient, has_job: bool, first: Any, second: Any, total: int
+) -> None:
+    if has_job:
+        await client.post("/api/v1/jobs", json=JOB)
+    await send(client, past_run(1, **first))
+    assert (await send(client, past_run(1, **second), label="other"))["duplicates"] == 2 - total
+    assert (await list_runs(api_node, client))["total"] == total
+
+
+async def test_a_deleted_import_can_be_repeated_under_another_label(
+    client: httpx.AsyncClient,
+) -> None:
     await send(client, past_run(1))
+    assert (await client.delete("/api/v1/retention/imports/old")).is_success
     assert (await send(client, past_run(1), label="other"))["imported"] == 1
-    assert (await list_runs(api_node, client))["total"] == 2
 
 
 async def test_a_dry_run_reports_counts_and_writes_nothing(
