@@ -21,7 +21,7 @@ CONNECTION = {"name": "cluster", "url": "https://127.0.0.1:1", "password": "toke
 
 
 def command(run: str, **options: Any) -> dict[str, Any]:
-    return {"dispatch": {"type": "command", "command": {"run": run, **options}}}
+    return {"dispatch": {"type": "command", "command": {"run": run, "user": "root", **options}}}
 
 
 IMAGE = {"connection": "cluster", "image": "busybox", "args": ["date"], "env": {"A": "1"}}
@@ -127,7 +127,7 @@ async def test_a_crontab_mails_only_a_jobs_own_output_to_its_recipients(tmp_path
     }
     async with open_api_node(tmp_path, load_config(None, flags)) as (_, client):
         for name, mail in (("a", False), ("b", "ops@example.org"), ("c", False)):
-            job = {"name": name, "schedule": "@daily", "command": name, "mail_output": mail}
+            job = {"name": name, "schedule": "@daily", "mail_output": mail, **command(name)}
             (await client.post("/api/v1/jobs", json=job | {"enabled": True})).raise_for_status()
         lines = (await client.get("/api/v1/exports/crontab")).text.splitlines()
     ends = [line.split()[-1] for line in lines if line.startswith(("0 ", "@", "MAILTO"))]
@@ -169,8 +169,18 @@ async def test_an_exported_command_keeps_its_input_and_environment(
     lines = [line for line in export.splitlines() if line.startswith("0 2 * * * root ")]
     for line, (_, expected) in zip(lines, cases, strict=True):
         assert output_under_cron(line.removeprefix("0 2 * * * root ")) == expected
-    assert export.count("names no user") == len(cases)
     assert export.count("is in Base64") == len(cases) - 1
+
+
+async def test_a_command_without_a_user_is_not_given_to_root(
+    pair: tuple[ApiNode, httpx.AsyncClient],
+) -> None:
+    _, client = pair
+    job = {"name": "a", "schedule": "@daily", "command": "/srv/report"}
+    (await client.post("/api/v1/jobs", json=job)).raise_for_status()
+    export = (await client.get("/api/v1/exports/crontab")).text
+    assert "is left out: it names no user" in export
+    assert "/srv/report" not in export
 
 
 async def test_kubernetes_export_quotes_strings_that_a_parser_could_retype(

@@ -11,7 +11,7 @@ import typer
 from app.cli.files import encoding
 from app.cli.output import Output, OutputOption
 from app.cli.session import REFUSED as EXIT_REFUSED
-from app.cli.session import connected, manual_hint, print_notice, print_warning
+from app.cli.session import connected, manual_hint, print_notice
 from app.client.api import ApiClient
 from app.config.machine import machine_timezone
 from app.features.imports.calls import ssh_users
@@ -159,10 +159,12 @@ def crontab(
         root = file if machine else Path("/")
         zone = machine_timezone(root) if runs_commands or machine else timezone
         if not (zone or given("timezone", timezone)):
-            print_warning("etc/localtime has no known time zone; name it with --timezone")
-            zone = "UTC"
+            raise _usage_error("etc/localtime", "has no known time zone", "name it with --timezone")
+        cron = read_cron_environment(root) if machine else None
+        needs_path = not (connection or url_template)
         settings = CrontabOptions(
-            cronie=cronie,
+            cronie=cronie or bool(cron and cron.is_cronie),
+            path=cron.path if cron and needs_path and not cron.is_default else "",
             upgrade=as_cron,
             kind=None if system is None else "system" if system else "user",
             direct=direct,
@@ -198,9 +200,6 @@ def crontab(
             f"new jobs use the time zone of {'the' if machine else 'this'} machine, {zone} "
             "(change it with --timezone)"
         )
-    has_new_jobs = any(row["outcome"] == IMPORTED for row in result.rows)
-    if machine and has_new_jobs and not (connection or url_template):
-        _warn_about_environment(root)
     counts = Counter(row["outcome"] for row in result.rows)
     total = ", ".join(f"{count} {outcome}" for outcome, count in sorted(counts.items()))
     print_notice(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
@@ -209,13 +208,6 @@ def crontab(
         print_notice(manual_hint("getting-started/migrate-from-crontab#switch-by-hand"))
     if counts[REFUSED]:
         raise typer.Exit(EXIT_REFUSED)
-
-
-def _warn_about_environment(root: Path) -> None:
-    if not (cron := read_cron_environment(root)).is_default:
-        print_warning(
-            f"cron gives its lines {cron}, which new jobs get only with chronosctl cron adopt"
-        )
 
 
 def _usage_error(option: str, reason: str, hint: str) -> InvalidDocument:

@@ -316,6 +316,7 @@ def test_systemd_timers_are_imported_and_exported_as_a_crontab(run: Run, tmp_pat
     assert run(*args).exit_code == 1
     assert "1 equal, 1 refused" in run(*args, "--host", "db1").output
     assert "1 known" in run(*args, "--host", "db1").output
+    assert run("job", "set", "a", "dispatch.command.user=root").exit_code == 0
     crontab = run("job", "export", "crontab").stdout
     assert "0 6 * * 1-5 root systemctl start --wait a.service" in crontab
     assert run("job", "export", "quartz").exit_code == 1

@@ -19,7 +19,10 @@ from app.features.imports.importers.report import (
     plan_import,
     read_source_jobs,
 )
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job
+from engine.model.jobs.success_condition import condition_error
+from engine.model.runs.execution import WholeResponse
 
 DATA = Path(__file__).parents[2] / "data" / "imports"
 NOW = 1_800_000_000_000_000
@@ -38,6 +41,12 @@ def document_of(item: ImportItem) -> dict[str, Any]:
     """Return the job of an item that must not have been refused."""
     assert item.document is not None, item.source_job.reason
     return item.document
+
+
+def accepts_body(item: ImportItem, body: str) -> bool:
+    """Return whether a response with this body meets the success condition of an item's job."""
+    spec, _ = parse_job(document_of(item))
+    return not condition_error(spec, 200, WholeResponse(body=body))
 
 
 def run_command(item: ImportItem, **secrets: str) -> tuple[int, str]:

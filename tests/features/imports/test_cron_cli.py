@@ -93,12 +93,12 @@ def test_only_adoption_ends_the_wait_for_a_worker(adopt, run, tmp_path, monkeypa
     assert wait_after_import() == ("", 2)
 
 
-def test_only_adoption_refuses_an_unknown_zone(adopt, run, tmp_path):
+def test_an_unknown_zone_is_refused(adopt, run, tmp_path):
     write(tmp_path / "etc/localtime", "damaged")
     assert "--timezone" in adopt()
     result = run("import", "crontab", "--machine", str(tmp_path), "--host", "web1")
-    assert (result.exit_code, "no known time zone" in result.output) == (0, True)
-    assert [job["timezone"] for job in jobs(run)] == ["UTC"]
+    assert (result.exit_code, "no known time zone" in result.output) == (2, True)
+    assert not jobs(run)
 
 
 def test_nothing_is_switched_that_git_would_revert(adopt, run, tmp_path, monkeypatch):

@@ -131,8 +131,8 @@ def test_later_imports_update_the_same_job(adopt, run, tmp_path):  # noqa: F811 
         return run("import", "crontab", "--machine", str(tmp_path), "--host", "web1").output
 
     install(tmp_path, UBUNTU)
-    assert "only with chronosctl cron adopt" in import_machine()
-    assert variables(run) == [{}]
+    import_machine()
+    assert variables(run) == [{"PATH": LOGIN_PATH}]
     adopt()
     assert variables(run) == [{"PATH": LOGIN_PATH}]
     (before,) = jobs(run)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from app.features.imports.importers.report import ImportItem
-from tests.features.imports.dry_runs import document_of, plan
+from tests.features.imports.dry_runs import accepts_body, document_of, plan
 
 UNSET = (
     *("catch_up", "detached", "multiplex", "stagger", "queue", "retries", "retry_delay"),
@@ -67,8 +67,6 @@ def test_an_event_with_default_settings_is_equal(params: Any) -> None:
 @pytest.mark.parametrize(
     ("params", "fields", "difference"),
     [
-        (REQUEST | {"error_match": "ERROR"}, {}, "matches error_match"),
-        (REQUEST | {"success_match": "OK"}, {}, "does not match success_match"),
         (REQUEST | {"ssl_cert_bypass": 1}, {}, "params.ssl_cert_bypass"),
         (REQUEST | {"method": "POST", "data": "a=1"}, {}, "Content-Type"),
         (SCRIPT | {"json": 1}, {}, "JSON"),
@@ -81,6 +79,13 @@ def test_an_event_with_default_settings_is_equal(params: Any) -> None:
 def test_differences_are_reported(params: Any, fields: Any, difference: str) -> None:
     (reported,) = convert(params, **fields).differs
     assert difference in reported
+
+
+def test_the_patterns_decide_the_result_or_cause_a_refusal() -> None:
+    item = convert(REQUEST | {"success_match": "^OK", "error_match": "ERROR"})
+    assert item.outcome == "equal"
+    assert [accepts_body(item, body) for body in ("OK", "OK ERROR", "no")] == [True, False, False]
+    assert "error_match" in convert(REQUEST | {"error_match": "(?<!no )error"}).source_job.reason
 
 
 def test_the_category_and_the_plugin_apply_to_an_event() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from app.features.imports.importers.report import ImportItem
 from engine.core.clock import to_datetime
-from tests.features.imports.dry_runs import document_of, plan, run_command
+from tests.features.imports.dry_runs import accepts_body, document_of, plan, run_command
 
 REQUEST = {"method": "GET", "url": "https://example.org/", "expectCode": "200"}
 
@@ -45,7 +45,6 @@ def test_a_descriptor_ignores_the_jobs_time_zone() -> None:
         ({"command": "date"}, {"tags": {"role": "web:3"}}, "on 3 nodes with role=web"),
         ({"command": "date", "mem_limit": "1GB"}, {}, "executor_config.mem_limit"),
         ({"command": "date"}, {"ephemeral": True}, "ephemeral"),
-        (REQUEST | {"expectBody": "OK"}, {}, "expectBody"),
         (REQUEST | {"method": "POST", "body": "a=1"}, {}, "Content-Type"),
         (REQUEST | {"expectCode": ""}, {}, "any status"),
     ],
@@ -53,6 +52,12 @@ def test_a_descriptor_ignores_the_jobs_time_zone() -> None:
 def test_differences_are_reported(config: Any, fields: Any, difference: str) -> None:
     (reported,) = convert(config, **fields).differs
     assert difference in reported
+
+
+def test_the_expected_body_decides_the_result() -> None:
+    item = convert(REQUEST | {"expectBody": r'"rows": \d+'})
+    assert item.outcome == "equal"
+    assert [accepts_body(item, body) for body in ('{"rows": 3}', "login")] == [True, False]
 
 
 def test_the_lowest_count_of_all_tags_applies() -> None:

@@ -108,7 +108,7 @@ async def test_importing_again_applies_a_new_password(api_node, client):
 
 
 async def test_an_exported_crontab_names_the_missing_password(client, monkeypatch):
-    await store_as_before(client, monkeypatch, TARGETS["short"])
+    await store_as_before(client, monkeypatch, {"command": {"run": LINE, "user": "shop"}})
     exported = (await client.get("/api/v1/exports/crontab")).text
     assert HIDDEN_LINE in exported
     assert "write the password in place of ***" in exported

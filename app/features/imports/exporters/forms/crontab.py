@@ -100,11 +100,10 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
         if labels := options["labels"]:
             notes = (*notes, f"runs on {', '.join(f'{k}={v}' for k, v in labels.items())}")
         if not options["user"]:
-            notes = (
-                *notes,
-                "the job names no user, so this line runs as root: change it if needed",
+            raise UnsupportedByFormat(
+                "it names no user, and would run as root; set dispatch.command.user"
             )
-        return options["user"] or "root", line, notes
+        return options["user"], line, notes
     server = servers(job.spec.connection)
     host = server.url.removeprefix("ssh://").partition("?")[0].rstrip("/")
     login = f"{server.username}@{host}" if server.username else host

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, Final
 
 from app.features.imports.importers.attempts import retry_policy_of, timeout_of, timeout_remarks
+from app.features.imports.importers.body_patterns import body_matches
 from app.features.imports.importers.content_type import content_type_differences
 from app.features.imports.importers.documents import documents_of
 from app.features.imports.importers.files import ImportFile
@@ -260,7 +261,7 @@ def _script(
 
 
 def _request(title: str, params: SourceFields, timeout_s: int, differs: list[str]) -> Document:
-    """Convert the parameters of the HTTP Request plugin to a job's webhook and timeout."""
+    """Convert the parameters of the HTTP Request plugin to a job's request."""
     method = str(params.get("method") or "GET").upper()
     url, headers, data = (str(params.get(key) or "") for key in ("url", "headers", "data"))
     body = data if method == "POST" else ""
@@ -269,9 +270,6 @@ def _request(title: str, params: SourceFields, timeout_s: int, differs: list[str
             f"{title}: uses the placeholder {placeholder[0]}, which Chronos does not fill in",
             "replace it with its value",
         )
-    for key, condition in (("success_match", "does not match"), ("error_match", "matches")):
-        if params.get(key):
-            differs.append(f"succeeds even if the response {condition} {key}")
     response_s = int(params.get("timeout") or 0)
     params.accept("idle_timeout", response_s, str(response_s), 30, "30")
     params.accept("connect_timeout", 10, "10")
@@ -293,7 +291,17 @@ def _request(title: str, params: SourceFields, timeout_s: int, differs: list[str
             limits.CALL_TIMEOUT.maximum,
             differs,
         ),
+        **_success_condition(params),
     }
+
+
+def _success_condition(params: SourceFields) -> Document:
+    conditions = [
+        negation + body_matches(str(pattern), key)
+        for key, negation in (("success_match", ""), ("error_match", "!"))
+        if (pattern := params.get(key))
+    ]
+    return {"success_condition": " && ".join(conditions)} if conditions else {}
 
 
 importers.register("cronicle")(

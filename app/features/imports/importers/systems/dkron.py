@@ -17,6 +17,7 @@ from app.features.imports.importers.attempts import (
     timeout_of,
     timeout_remarks,
 )
+from app.features.imports.importers.body_patterns import body_matches
 from app.features.imports.importers.content_type import content_type_differences
 from app.features.imports.importers.documents import documents_of
 from app.features.imports.importers.files import ImportFile
@@ -31,7 +32,7 @@ from engine.timing.parse import MANUALLY
 
 _TEXT_FIELDS: Final = (
     *("name", "displayname", "parent_job", "dependent_jobs", "command"),
-    *("body", "cwd", "su", "tags.*"),
+    *("body", "cwd", "su", "expectBody", "tags.*"),
 )
 _MINUTELY: Final = "@minutely"
 _GENERATIONS_MAX: Final = 100
@@ -263,7 +264,7 @@ def _split_words(command: str) -> list[str]:
 
 
 def _request(config: SourceFields, differs: list[str]) -> Document:
-    """Convert the settings of the HTTP executor to a job's webhook and timeout."""
+    """Convert the settings of the HTTP executor to a job's webhook, timeout and condition."""
     config.ignore("debug", because="it only adds to the output")
     config.accept("tlsNoVerifyPeer", "false", "0", False)
     pairs = (line.partition(":") for line in json.loads(config.get("headers") or "[]") if line)
@@ -285,14 +286,15 @@ def _request(config: SourceFields, differs: list[str]) -> Document:
         webhook["success_codes"] = [int(code) for code in codes]
     else:
         differs.append("fails unless the status is 2xx, whereas Dkron accepts any status")
-    if config.get("expectBody"):
-        differs.append("succeeds even if the response does not match expectBody")
     seconds = str(config.get("timeout", ""))
     timeout_s = int(seconds) if seconds.isdecimal() else _HTTP_TIMEOUT_S
-    return {
+    request: Document = {
         "webhook": webhook,
         "timeout": timeout_of(timeout_s, limits.CALL_TIMEOUT.maximum, differs),
     }
+    if pattern := config.get("expectBody"):
+        request["success_condition"] = body_matches(str(pattern), "expectBody")
+    return request
 
 
 importers.register("dkron")(
