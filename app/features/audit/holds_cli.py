@@ -9,7 +9,7 @@ import typer
 from app.cli.output import write
 from app.cli.resources import commands_of
 from app.cli.session import connected
-from app.client.saving import create_or_replace
+from app.client.saving import set_resource
 from app.features.audit.client import describe_protection
 
 app = commands_of(
@@ -29,8 +29,8 @@ def set_hold(
     context: typer.Context,
     name: Annotated[str, typer.Argument(help="Name of the legal hold.")],
     reason: Annotated[
-        str, typer.Option(help="Reason for the hold, such as the case or who requested it.")
-    ] = "",
+        str | None, typer.Option(help="Reason for the hold, such as the case or who requested it.")
+    ] = None,
     namespace: Annotated[
         Names,
         typer.Option(
@@ -49,18 +49,13 @@ def set_hold(
         typer.Option("--person", help="Hold the runs of jobs that this person changed or started."),
     ] = None,
 ) -> None:
-    """Create or replace a legal hold.
+    """Create a legal hold, or change the given fields of one.
 
     Until the hold is deleted, its runs are exempt from retention and its people cannot be erased.
     """
-    document = {
-        "name": name,
-        "reason": reason,
-        "namespaces": namespace or [],
-        "jobs": job or [],
-        "people": person or [],
-    }
+    options = {"reason": reason, "namespaces": namespace, "jobs": job, "people": person}
+    given = {field: value for field, value in options.items() if value is not None}
     with connected(context) as client:
-        saved = create_or_replace(client, "holds", document)
+        saved = set_resource(client, "holds", name, given)
     write(f"{name} {describe_protection(saved)}")
     write(f"to lift it: chronosctl access hold delete {name}")

@@ -11,6 +11,7 @@ import typer
 
 from app.cli.documents import read_documents
 from app.cli.files import read_text, text_or_file
+from app.cli.home import home_namespace
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, cell, show, table_of, write
 from app.cli.parameter_marks import names_resource
@@ -150,8 +151,7 @@ def save(
 ) -> None:
     """Create or update a saved query.
 
-    Include `version` in the file to avoid overwriting someone else's edit. Without
-    `kind: query`, a query of the same name in another namespace is replaced and moved.
+    Include `version` in the file to avoid overwriting someone else's edit.
     """
     with connected(context) as client:
         for document in read_documents(file, "query", "name:, sql:"):
@@ -390,16 +390,12 @@ def _warn_truncated(count: int) -> None:
 
 
 def _save(client: ApiClient, document: Document) -> types.Query:
-    query = cast("types.QueryRequest", document)  # the node validates it
-    name = str(document.get("name") or "?")
-    refs = [f"{document.get('namespace') or 'default'}/{name}"]
-    if "kind" not in document or document.get("version"):
-        refs.append(name)  # without `kind`, the name alone identifies the query
-    for ref in refs:
-        if _exists(client, ref):
-            return client.queries.update(ref, query)
-    if document.get("version"):
-        return client.queries.update(name, query)  # the node reports that it was deleted
+    namespace = document.get("namespace") or home_namespace() or "default"
+    query = cast("types.QueryRequest", document | {"namespace": namespace})  # the node validates it
+    ref = f"{namespace}/{document.get('name') or '?'}"
+    # A query with a version was stored once, so the node reports if it has been deleted.
+    if document.get("version") or _exists(client, ref):
+        return client.queries.update(ref, query)
     return client.queries.create(query)
 
 

@@ -156,7 +156,10 @@ async def _replace(
     stored = find_or_refuse(services_of(request), ref)
     if stored.is_built_in:
         raise _built_in_error(name, "changed")
-    namespace = document.get("namespace") or ref.rpartition("/")[0] or "default"
+    namespace = document.get("namespace") or stored.resource.namespace
+    if namespace != stored.resource.namespace and "/" not in ref:
+        hint = f"to move that query, write {stored.ref} in the URL; to keep it, create another"
+        raise invalid("namespace", f"is not that of the query {stored.ref}", hint)
     identity = {"name": name, "namespace": namespace}
     return answer(
         _document(await _save(request, document | identity, stored, version, key, comment))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from app.features.sql.saved_queries import KIND, Query
 from app.writes.gate import Gate
-from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.model.jobs.job import Document
@@ -35,11 +34,6 @@ class SavedQueryWrites:
         if old and is_moved:
             draft = Draft(kind=KIND, namespace=old.namespace, name=old.name, body=old.body)
             self._gate.resources.check_unused(old, ApplyResources(save=(draft,)), actor)
-            message = (
-                f"the query {old.namespace}/{old.name} was moved to {document['namespace']} "
-                "and replaced"
-            )
-            add_warning(KIND, (old.namespace, old.name), "namespace", message)
         previous_version = 0
         if old and is_moved:
             _check_version(old, if_version)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 JOB = "name: export\nschedule: '@daily'\nwebhook: {url: 'http://127.0.0.1:9/'}\n"
 
 
@@ -20,6 +22,15 @@ def test_set_and_list_show_the_protected_runs(run, served_api_node):
     head, row = run("access", "hold", "list").output.splitlines()
     assert head.split()[-3:] == ["STATE", "RUNS", "UNMATCHED"]
     assert row.split()[-3:-1] == ["active", "1"]
+
+
+def test_set_keeps_the_fields_that_are_not_given(run):
+    run("job", "apply", "-f", "-", stdin=JOB)
+    for options in (("-n", "default", "--reason", "a letter"), ("--reason", "a court order")):
+        saved = run("access", "hold", "set", "case", *options)
+        assert saved.exit_code == 0, saved.output
+    hold = json.loads(run("get", "hold", "case", "-o", "json").stdout)
+    assert (hold["namespaces"], hold["reason"]) == (["default"], "a court order")
 
 
 def test_a_hold_without_entries_is_refused_without_an_empty_field_name(run):

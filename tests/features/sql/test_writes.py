@@ -13,6 +13,7 @@ from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.api_node import open_api_node
 
 URL = "/api/v1/queries/mine"
+FULL_URL = "/api/v1/queries/default/mine"
 
 
 def store_as_earlier_release(api_node, name, versions):
@@ -33,7 +34,8 @@ def earlier(api_node):
 
 async def edit(client, version, **fields):
     """Replace the query, and return its new version or the error code."""
-    body = (await client.put(URL, json=fields, headers={"If-Match": str(version)})).json()
+    url = FULL_URL if "namespace" in fields else URL
+    body = (await client.put(url, json=fields, headers={"If-Match": str(version)})).json()
     return body["data"]["version"] if body["success"] else body["error"]["code"]
 
 
@@ -65,20 +67,19 @@ async def test_moving_a_query_needs_the_permission_to_update_in_both_namespaces(
         outsider = await issue_key(client, "eve", ["editor"], "web")
         editor = await issue_key(client, "ann", ["editor"], "default", "web")
         moved = {"sql": "SELECT 2", "namespace": "web"}
-        assert (await client.put(URL, json=moved, headers=outsider)).is_client_error
-        response = await client.put(URL, json=moved, headers=editor)
+        assert (await client.put(FULL_URL, json=moved, headers=outsider)).is_client_error
+        response = await client.put(FULL_URL, json=moved, headers=editor)
         assert response.is_success, response.text
         assert (await client.get("/api/v1/queries/default/mine", headers=editor)).status_code == 404
         assert (await client.delete(URL, headers=editor)).status_code == 403
 
 
 @pytest.mark.parametrize("fields", [{}, {"version": 1}, {"namespace": "web"}])
-def test_saving_replaces_the_query_of_that_name_in_any_namespace(run, fields):
+def test_saving_leaves_the_query_of_that_name_in_another_namespace(run, fields):
     for document in ({"namespace": "shop", "sql": "SELECT 1"}, {"sql": "SELECT 2", **fields}):
         saved = run("query", "save", "-f", "-", stdin=json.dumps({"name": "mine", **document}))
-    assert saved.stdout == "mine saved, version 2\n"
-    query = json.loads(run("query", "show", "mine", "-o", "json").stdout)
-    assert (query["sql"], query["namespace"]) == ("SELECT 2", fields.get("namespace", "default"))
+    assert saved.stdout == ("" if "version" in fields else "mine saved, version 1\n")
+    assert json.loads(run("query", "show", "shop/mine", "-o", "json").stdout)["sql"] == "SELECT 1"
 
 
 @pytest.mark.parametrize("is_earlier", [False, True])
