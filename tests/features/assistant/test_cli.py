@@ -6,14 +6,12 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from typer.testing import CliRunner
 
-from app.cli.main import app
 from app.cli.times import local_time
-from app.config.load import load_config
 from engine.core.clock import SystemClock, to_datetime
+from tests.kit.api_node import ApiNode
 from tests.kit.cluster import wait_for
-from tests.kit.fixtures.cli import Run, server
+from tests.kit.fixtures.cli import Run
 
 URL = "https://example.com/run"
 
@@ -62,11 +60,9 @@ def test_a_question_is_answered_and_its_sql_shown(run: Run) -> None:
     assert (refused.exit_code, refused.stdout) == (2, "")
 
 
-def test_a_question_uses_the_time_zone_of_the_cluster(tmp_path: Path) -> None:
-    flags = {"cluster": {"data_dir": str(tmp_path)}, "scheduler": {"timezone": "Asia/Tokyo"}}
-    with server(tmp_path, load_config(None, flags)) as served:
-        question = ["--url", served.url, "ask", "failures per day in the last 7 days"]
-        assert "Asia/Tokyo" in CliRunner().invoke(app, question).stderr
+def test_a_question_uses_the_time_zone_of_the_cluster(run: Run, served_api_node: ApiNode) -> None:
+    served_api_node.store.view._state.timezone = "Asia/Tokyo"
+    assert "Asia/Tokyo" in run("ask", "failures per day in the last 7 days").stderr
 
 
 @pytest.mark.slow
