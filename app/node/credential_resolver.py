@@ -98,7 +98,7 @@ class CredentialResolver:
         return CredentialBroker(self._identity, self._http, self._clock)
 
     def _vault(self, name: str) -> Vault:
-        """Return a vault. One without `namespaces` would lend the node's identity to all."""
+        """Return a vault. It lends the node's identity to all namespaces that it serves."""
         vault = open_vault(self._view, self._keyring, name)
         if vault.access.auth == NODE_AUTH:
             self._broker.check_node_identity(vault.namespaces or ("*",))

@@ -37,7 +37,7 @@ from engine.model.references import (
     approvers_of,
     references_to,
 )
-from engine.model.renaming import jobs_named_by_trigger, renamed_fields
+from engine.model.renaming import renamed_fields
 from engine.model.resource import REPOSITORY, Resource, key_of
 from engine.state.messages import Command, Rejected
 from engine.state.messages.jobs import DeleteJob, UpdateJob
@@ -108,34 +108,6 @@ def _misspelled_role(name: str) -> str:
     """
     roles = [role for role in BUILT_IN if role not in name and abs(len(role) - len(name)) <= 1]
     return next(iter(get_close_matches(name.lower(), roles, 1, _TYPO_SIMILARITY)), "")
-
-
-def former_name_problems(
-    view: View,
-    find_history: FindHistory,
-    written: Sequence[ValidatedResource],
-    saved_next: Collection[str],
-) -> list[tuple[int, Problem]]:
-    """Return the triggers that would go back to a name that no job has any more, by index.
-
-    That happens if a job was renamed, but the trigger's file was not edited. This blocks.
-    """
-    problems = []
-    for index, item in enumerate(written):
-        stored = view.resource(key_of(item.kind, item.namespace, item.name))
-        if item.kind != "trigger" or stored is None:
-            continue
-        added = jobs_named_by_trigger(item.namespace, item.body)
-        added -= jobs_named_by_trigger(item.namespace, stored.body)
-        # Whether another namespace has a job may be hidden from the caller.
-        own = {name for name in added if name.startswith(f"{item.namespace}/")}
-        missing = {name for name in own if name not in saved_next and view.job(name) is None}
-        versions = find_history(stored.key).versions if missing else ()
-        earlier = (jobs_named_by_trigger(item.namespace, each["config"]) for each in versions)
-        for name in sorted(missing & set().union(*earlier)):
-            reason = f"the trigger {item.name} names {name}, which has been renamed or deleted"
-            problems.append((index, Problem("job", reason, "write the job's present name")))
-    return problems
 
 
 async def outdated_references(
@@ -261,8 +233,8 @@ def git_referrers(view: View, target: Resource) -> list[Resource]:
     ]
 
 
-def warn_about_git(subject: Job | Resource, referrers: Iterable[Resource], actor: str) -> None:
-    """Warn that a sync will write a renamed or deleted name back into these resources."""
+def warn_about_git(subject: Resource, referrers: Iterable[Resource], actor: str) -> None:
+    """Warn that a sync will write a deleted name back into these resources."""
     predicate = "is managed by Git, and a sync restores the old name in it; edit the repository"
     _warn(subject, referrers, actor, predicate)
 
@@ -290,7 +262,7 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
     _warn_about_readers_of_files(view, before, job, actor)
     outdated_names = _names_of(before) - _names_of(job)
     in_git = _managed_by_git(view)
-    managed = (
+    selecting = (
         resource
         for resource, reference in references_to(JOB, in_git)
         if reference.effect in _SELECTORS
@@ -299,10 +271,8 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
     )
     renamed = _after_rename(view, in_git, before, job)
     rewritten = [new for old, new in zip(in_git, renamed, strict=True) if old != new]
-    warn_about_git(job, managed, actor)
-    _warn(
-        job, rewritten, actor, "is managed by Git, and has the old name there; edit the repository"
-    )
+    predicate = "is managed by Git, and has the old name there; edit the repository"
+    _warn(job, (*selecting, *rewritten), actor, predicate)
     listeners = [*view.resources("trigger"), *view.resources("subscription")]
     listeners = _after_rename(view, listeners, before, job)
     outdated = (listener for listener in listeners if _has_outdated_literal(listener, before, job))

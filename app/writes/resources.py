@@ -14,11 +14,11 @@ from msgspec import structs
 
 from app.node.keyring import Keyring
 from app.writes.allowed_machines import warn_about_excluded_jobs
+from app.writes.former_names import former_name_problems
 from app.writes.namesakes import FindHistory, FindVersion, restored_resource, saved_at
 from app.writes.policies import Policies, add_warning
 from app.writes.proposer import Proposer
 from app.writes.references import (
-    former_name_problems,
     git_referrers,
     is_visible,
     outdated_references,
@@ -28,7 +28,7 @@ from app.writes.references import (
     warn_about_restored_selectors,
 )
 from app.writes.refused import Refused, refused
-from app.writes.selectors import scoped_rule, warn_about_reach
+from app.writes.selectors import scoped_rule
 from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.secrets.substitution import Secret
 from engine.guard.caller import access_of, responsible_user
@@ -52,6 +52,7 @@ from engine.model.resource import (
     key_of,
 )
 from engine.state.messages.resources import ApplyResources, Draft
+from engine.state.origin import Region
 from engine.state.rules.audit import HOLD
 from engine.state.view import View
 
@@ -187,7 +188,7 @@ class Resources:
         """Save resources atomically, and return `created`, `updated` or `unchanged` for each.
 
         `jobs` lists the `namespace/name` of the jobs that the caller saves next, which a legal hold
-        or a trigger may refer to.
+        or a selector may refer to.
 
         Raises:
             InvalidDocument: lists every problem in every document, with fields such as
@@ -250,10 +251,10 @@ class Resources:
             if namespaces := stored.body.get("namespaces") if stored else own and [own]:
                 return written._replace(body=written.body | {"namespaces": namespaces})
         if kind.name == "rule":
-            written = scoped_rule(written, stored, actor, is_explicit="namespaces" in document)
-            rule = self._draft(written, stored).as_resource()
-            warn_about_reach(self._view, structs.replace(rule, own=stored.own if stored else {}))
-        return written
+            # Another region sends a rule as it is stored there.
+            is_explicit = "namespaces" in document or isinstance(actor, Region)
+            return scoped_rule(written, stored, actor, is_explicit=is_explicit)
+        return written._replace(body=kind.with_changed_defaults(written.body, stored))
 
     def _is_read_only_copy(self, written: ValidatedResource, actor: str) -> bool:
         """Return whether a document repeats a resource that the caller may read but not change.
@@ -275,7 +276,12 @@ class Resources:
     async def _former_names(
         self, written: Sequence[ValidatedResource], jobs: Collection[str]
     ) -> list[tuple[int, Problem]]:
-        if all(document.kind != "trigger" for document in written):
+        stored = (
+            self._view.resource(key_of(item.kind, item.namespace, item.name)) for item in written
+        )
+        if all(
+            old is None or old.body == new.body for old, new in zip(stored, written, strict=True)
+        ):
             return []
         return await asyncio.to_thread(
             former_name_problems, self._view, self._find_history, written, jobs
@@ -367,10 +373,11 @@ class Resources:
             )
             problem = Problem("version", message, "enter the secret again")
             raise Refused("CONFLICT", message, (problem,))
+        implied = {"namespaces": None} if kind.name == "rule" else kind.spec.former_defaults
         try:
             saved = await self.save(
                 kind,
-                {"namespaces": None, **config} if kind.name == "rule" else config,
+                {**implied, **config},
                 if_version=stored.version if stored else 0,
                 actor=actor,
                 request_id=request_id,

@@ -1,8 +1,9 @@
 """Decides which namespaces a selector means if it names none, such as a tag or a bare job name.
 
-In an alert rule or a report, it means all namespaces for a caller who may read the runs of all. For
-anyone else it means their own, which is written into the stored document. A document that omits the
-field keeps the stored scope, whoever saves it. An explicit value is stored or refused.
+In an alert rule or a report in `default`, it means all namespaces for a caller who may read the
+runs of all. Otherwise it means the document's own, which is written into the stored document. A
+document that omits the field keeps the stored scope, whoever saves it. An explicit value is stored
+or refused.
 
 A team that may read all namespaces gets its own for the forms that came with scopes, because no
 release gave those a wider one. The response names the scope that such a team's document gets.
@@ -48,34 +49,14 @@ def _only_reads_everywhere(actor: str, write_permission: str) -> bool:
     return _has_everywhere(actor, "execution:read") and not _has_everywhere(actor, write_permission)
 
 
-def covered_namespaces(view: View, source: Resource | JobSpec) -> list[str]:
-    """Return the namespaces whose runs an alert rule or a report job reports; `*` means all."""
-    if isinstance(source, JobSpec):
-        return [source.report.scope or ANY_NAMESPACE] if source.report else []
+def covered_namespaces(view: View, source: Resource) -> list[str]:
+    """Return the namespaces whose runs an alert rule reports; `*` means all."""
     spec, own = RuleSpec.model_construct(**source.body), source.namespace
     is_open = not (spec.namespaces or _has_selectors(spec) or keeps_earlier_scope(view, source))
     notified = {key.split("/")[1] for key in recipients_of(view, spec, own)}
     if is_open and own != GLOBAL_CHANNEL_NAMESPACE and notified == {own}:
         return [own]
     return [name or ANY_NAMESPACE for name in spec.reads(own)]
-
-
-def warn_about_reach(view: View, source: Resource | JobSpec) -> None:
-    """Warn if a rule or report reaches beyond its namespace, as those in `default` are meant to."""
-    own, covered = source.namespace, covered_namespaces(view, source)
-    if own == GLOBAL_CHANNEL_NAMESPACE or {own}.issuperset(covered):
-        return
-    scope = "all namespaces" if ANY_NAMESPACE in covered else ", ".join(covered)
-    text = f"{source.name} covers {scope}; to limit it, set"
-    if isinstance(source, Resource):
-        add_warning(
-            "rule", (own, source.name), "namespaces", f"the rule {text} namespaces: [{own}]"
-        )
-        return
-    message = f"the report of {text} namespace: {own}"
-    if source.report and source.report.channel:
-        message += f"; until then, it needs the channel default/{source.report.channel}"
-    add_warning("job", (own, source.name), "dispatch.report.namespace", message)
 
 
 def scoped_rule(
@@ -117,8 +98,12 @@ def _rule_namespaces(
         and _has_everywhere(actor, "execution:read")
     )
     was_unlimited = before is not None and _is_unlimited(before)
-    if before and before.namespaces and not (is_explicit or has_patterns):
+    leaves_scope_open = not (is_explicit or has_patterns)
+    is_teams = rule.namespace != GLOBAL_CHANNEL_NAMESPACE
+    if leaves_scope_open and before and before.namespaces:
         own = tuple(before.namespaces)
+    elif leaves_scope_open and is_teams and spec.is_cluster_wide and not was_unlimited:
+        own = (rule.namespace,)
     elif _may_omit_namespaces(rule, spec, before, actor):
         return []
     elif is_explicit and not was_unlimited:
@@ -194,13 +179,14 @@ def scoped_job(
         return spec
     stored = before.report if before else None
     is_team = _only_reads_everywhere(actor, "job:update" if before else "job:create")
+    has_own_scope = report.channel or report.kind not in _CLUSTER_WIDE_REPORTS
     if stored and stored.namespace:
         namespace = stored.namespace
     elif _is_teams_channel(view, spec.namespace, report.channel):
         namespace = spec.namespace
     elif stored and not stored.scope:
         namespace = ""
-    elif is_team and (report.channel or report.kind not in _CLUSTER_WIDE_REPORTS):
+    elif spec.namespace != GLOBAL_CHANNEL_NAMESPACE or (is_team and has_own_scope):
         namespace = spec.namespace
     else:
         namespace = "" if _has_everywhere(actor, "execution:read") else spec.namespace

@@ -6,7 +6,7 @@ The state machine applies these functions, so a change to them needs a new log l
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from engine.model.events.event import CLUSTER_EVENT_PREFIX
@@ -72,13 +72,27 @@ def jobs_named_by_trigger(namespace: str, body: Mapping[str, Any]) -> set[str]:
     names = {body["job"] if "/" in body["job"] else f"{namespace}/{body['job']}"}
     if not any(type_.startswith(_JOB_EVENT_PREFIX) for type_ in body.get("event_types", ())):
         return names
-    expressions = [body.get(name, "") for name in _EVENT_EXPRESSIONS]
-    for expression in (*expressions, *body.get("sequence", ())):
+    compared = (text.removeprefix(f"/jobs/{namespace}/") for text in _compared_jobs(body))
+    return names | {f"{namespace}/{name}" for name in compared}
+
+
+def jobs_named_in_texts(kind: str, body: Mapping[str, Any]) -> set[str]:
+    """Return the names of jobs, as they are written, in a subscription, report or saved query."""
+    if kind == "subscription":
+        return {text.removeprefix("/jobs/") for text in _compared_jobs(body)}
+    if kind == "query":
+        return {call[2] for call in _RUN_FILE.finditer(body["sql"])}
+    parts = body["queries"] if kind == "report" else ()
+    files = {part["file"]["job"] for part in parts if part.get("file")}
+    return files.union(*(part["view"].get("jobs", ()) for part in parts if part.get("view")))
+
+
+def _compared_jobs(listener: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the strings with which a trigger or subscription compares the job of an event."""
+    expressions = [listener.get(name, "") for name in _EVENT_EXPRESSIONS]
+    for expression in (*expressions, *listener.get("sequence", ())):
         for comparison in _COMPARISON.findall(expression):
-            for string in filter(None, _COMPARED_STRING.findall(comparison)):
-                name = string[1:-1].removeprefix(f"/jobs/{namespace}/")
-                names.add(f"{namespace}/{name}")
-    return names
+            yield from (string[1:-1] for string in _COMPARED_STRING.findall(comparison) if string)
 
 
 def _trigger_fields(trigger: Resource, rename: Rename) -> dict[str, Any]:

@@ -33,6 +33,13 @@ REGION: Final = "region"
 PLACEMENT: Final = "placement"
 FROM_BEFORE_SCOPES: Final = "from_0_1_2"
 """In `Resource.own`, marks an alert rule that was last applied before rules had a scope."""
+OVERRIDDEN_DELAYS: Final = "overridden_delays"
+"""In `Resource.own`, an alert rule's delays from when the built-in rule did not yield to them."""
+
+
+def delays_of(rule: Document) -> Document:
+    """Return the fields of an alert rule's body that hold alerts back."""
+    return {name: rule[name] for name in ("after", "quiet") if name in rule}
 
 
 def key_of(kind: str, namespace: str, name: str) -> str:

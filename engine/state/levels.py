@@ -31,6 +31,10 @@ class LiveRules:
         self.remembers_released_machines: Final = level >= 8
         self.conditions_guard_steps: Final = level >= 8
         self.has_one_table_of_defaults: Final = level >= 8
+        self.has_vault_wildcards: Final = level >= 8
+        self.holds_back_built_in_alerts: Final = level >= 8
+        self.notes_emptied_backups: Final = level >= 8
+        self.notes_abandoned_events: Final = level >= 8
 
 
 class Rules(LiveRules, ReplayRules):

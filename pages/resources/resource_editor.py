@@ -263,6 +263,11 @@ def _save(console: Console, kind: types.ResourceKind, writing: Draft, stored: Js
     except InvalidDocument as error:
         writing.errors = [("", str(error.problems[0]))]
         st.rerun()
+    if registered := KINDS.get(kind["name"]):
+        # The form omits a default, for which a resource may still have the former one.
+        fields = kind["schema"]["properties"]
+        changed = {name: fields[name]["default"] for name in registered.spec.former_defaults}
+        document = changed | document
 
     def write(key: str) -> Any:
         if not stored:

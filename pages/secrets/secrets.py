@@ -106,7 +106,9 @@ def _vaults(console: Console) -> None:
                     order=itemgetter("name"),
                 ),
                 Column(
-                    "Namespaces", lambda row: ", ".join(row["namespaces"]) or "all", is_minor=True
+                    "Namespaces",
+                    lambda row: ", ".join(row["namespaces"]).replace("*", "all"),
+                    is_minor=True,
                 ),
                 Column("Allowed hosts", lambda row: ", ".join(row["hosts"]), is_minor=True),
                 Column(

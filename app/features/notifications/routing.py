@@ -46,9 +46,12 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
         with contained("alert rule", rule.key):
             if (jobs := _reported_jobs(view, rule, incident, now)) is not None:
                 channels = _channels(view, rule, rule.spec.channels, incident, now)
-                matches.append((rule, channels, jobs))
-                for channel in channels:
-                    audience[channel] |= dict.fromkeys(jobs)
+                by_channel = dict.fromkeys(channels, jobs)
+                if rule.is_built_in and view.rules().holds_back_built_in_alerts:
+                    by_channel = _not_held_back(view, rules, incident, by_channel, now)
+                matches.append((rule, [*by_channel], jobs))
+                for channel, sent in by_channel.items():
+                    audience[channel] |= dict.fromkeys(sent)
     for channel, reported in audience.items():
         outbox.announce(channel, list(reported))
     # An acknowledged or snoozed incident is neither escalated nor repeated.
@@ -69,6 +72,41 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
                 if spec.remind_every:
                     outbox.remind(channel, failing, parse_duration(spec.remind_every))
     return outbox.incident
+
+
+def _not_held_back(
+    view: View,
+    rules: Sequence[Rule],
+    incident: Incident,
+    by_channel: dict[str, list[JobId]],
+    now: Instant,
+) -> dict[str, list[JobId]]:
+    """Remove from the built-in rule's messages what a rule with `after` or `quiet` sends itself.
+
+    A team's rule can hold back only the alerts of its own namespace.
+    """
+    remaining = dict(by_channel)
+    for rule in (rule for rule in rules if rule.holds_back):
+        is_teams = rule.namespace != GLOBAL_CHANNEL_NAMESPACE
+        held = {
+            job_id
+            for job_id in incident.jobs
+            for job in _selected(view, rule, incident, job_id)
+            if not is_teams or job.namespace == rule.namespace
+        }
+        holds_alarm = (
+            not incident.jobs
+            and _reports_without_jobs(rule, incident)
+            and (not is_teams or incident.namespace == rule.namespace)
+        )
+        if not (held or holds_alarm):
+            continue
+        for channel in _channels(view, rule, rule.spec.channels, incident, now):
+            if others := [job for job in remaining.get(channel, ()) if job not in held]:
+                remaining[channel] = others
+            else:
+                remaining.pop(channel, None)
+    return remaining
 
 
 def runbooks(view: View, incident: Incident, rules: Sequence[Rule], message: Message) -> list[str]:
@@ -163,11 +201,7 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
         is_own = kind in spec.on and incident.identity.rule == rule.key
         return [job for job in incident.jobs if job in incident.affected] if is_own else None
     if not incident.jobs:
-        if kind not in spec.on or not spec.covers_namespace(incident.namespace):
-            return None
-        # A rule that selects jobs reports only its own namespace's alarms, and only if `on` is set.
-        is_own = incident.namespace == rule.namespace and not spec.has_default_alerts
-        return None if (spec.jobs or spec.tags) and not is_own else []
+        return [] if _reports_without_jobs(rule, incident) else None
     jobs = []
     for job_id in incident.jobs:
         if 0 < incident.recovered_us(job_id) <= now - RECURRENCE_WINDOW_US:
@@ -178,6 +212,16 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
         if any(_has_reached(view, incident, candidate, spec.after) for candidate in selected):
             jobs.append(job_id)
     return jobs or None
+
+
+def _reports_without_jobs(rule: Rule, incident: Incident) -> bool:
+    """Return whether a rule applies to an incident that has no jobs, such as an alarm."""
+    spec = rule.spec
+    if incident.kind not in spec.on or not spec.covers_namespace(incident.namespace):
+        return False
+    # A rule that selects jobs reports only its own namespace's alarms, and only if `on` is set.
+    is_own = incident.namespace == rule.namespace and not spec.has_default_alerts
+    return is_own or not (spec.jobs or spec.tags)
 
 
 def _selected(view: View, rule: Rule, incident: Incident, job_id: JobId) -> list[Job]:

@@ -1,4 +1,4 @@
-"""Warns about alert rules that cannot have their effect while the built-in default rule applies."""
+"""Warns about alert rules that only select alerts which the built-in default rule sends anyway."""
 
 from __future__ import annotations
 
@@ -36,29 +36,23 @@ def warn_about_rules(view: View, documents: Sequence[ValidatedResource]) -> None
     for rule in (item for item in documents if item.kind == "rule"):
         spec = RuleSpec.model_validate(rule.body)
         channels = recipients_of(view, spec, rule.namespace)
-        shares_channel = not spec.channels or any(gets_all_alerts(key, spec) for key in channels)
-        if spec.enabled and shares_channel and (problem := _lost_effect(spec)):
-            field, effect = problem
+        if (
+            spec.enabled
+            and _only_selects(spec)
+            and any(gets_all_alerts(key, spec) for key in channels)
+        ):
             message = (
-                f"the rule {rule.name} {effect}, because every channel gets all alerts until a "
-                "rule named default exists; create that rule in the namespace default"
+                f"the rule {rule.name} does not limit which alerts its channels get until a rule "
+                "named default exists; create that rule in the namespace default"
             )
-            add_warning("rule", (rule.namespace, rule.name), field, message)
+            add_warning("rule", (rule.namespace, rule.name), "channels", message)
 
 
-def _lost_effect(spec: RuleSpec) -> tuple[str, str] | None:
-    """Return the field of a rule that the built-in rule defeats, and what does not happen."""
-    if _ALWAYS_SENT.isdisjoint(spec.on):
-        return None
-    if spec.after > 1:
-        return "after", f"cannot hold back alerts with after: {spec.after}"
-    if spec.quiet:
-        return "quiet", "cannot hold back alerts in its quiet hours"
-    # A rule that only selects fewer alerts changes nothing, because the built-in rule sends them
-    # all. One that adds alerts, or handles them differently, has a purpose anyway.
+def _only_selects(spec: RuleSpec) -> bool:
+    """Return whether a rule selects fewer alerts than the built-in one, and does nothing else."""
+    if _ALWAYS_SENT.isdisjoint(spec.on) or spec.after > 1 or spec.quiet:
+        return False
     adds_alerts = spec.done_by or spec.longer_than or spec.objective or {*spec.on} - {*_BUILT_IN.on}
     handling = spec.escalate_to, spec.remind_every, spec.runbook, spec.incident_per_job, spec.attach
     narrows = spec.jobs or spec.tags or not spec.has_default_alerts
-    if spec.channels and narrows and not (adds_alerts or any(handling)):
-        return "channels", "does not limit which alerts its channels get"
-    return None
+    return bool(narrows) and not (adds_alerts or any(handling))

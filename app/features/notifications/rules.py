@@ -14,6 +14,7 @@ from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rule import DEFAULT_RULE, RuleSpec, channel_keys, minute_of
+from engine.model.resource import OVERRIDDEN_DELAYS, delays_of
 from engine.state.view import View
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
@@ -27,6 +28,8 @@ class Rule(NamedTuple):
         is_demo: the demo company created the rule.
         recipients: the keys of the channels that it names, also through on-call schedules.
         reports_all: it reports every namespace to any of its channels, as the oldest rules do.
+        holds_back: its `after` and `quiet` also apply to what the built-in rule sends its channels.
+        is_built_in: it is the rule that applies while none is named `default`.
     """
 
     key: str
@@ -36,6 +39,8 @@ class Rule(NamedTuple):
     is_demo: bool = False
     recipients: tuple[str, ...] = ()
     reports_all: bool = False
+    holds_back: bool = False
+    is_built_in: bool = False
 
     @property
     def routing(self) -> str:
@@ -118,12 +123,15 @@ def rules_of(view: View) -> list[Rule]:
             spec, is_demo = RuleSpec.model_validate(rule.body), is_demo_resource(rule)
             recipients = tuple(recipients_of(view, spec, rule.namespace))
             reports_all = keeps_earlier_scope(view, rule)
+            holds_back = delays_of(rule.body) not in ({}, rule.own.get(OVERRIDDEN_DELAYS))
             written.append(
-                Rule(rule.key, rule.namespace, spec, (), is_demo, recipients, reports_all)
+                Rule(
+                    rule.key, rule.namespace, spec, (), is_demo, recipients, reports_all, holds_back
+                )
             )
     enabled = [rule for rule in written if rule.spec.enabled]
     if all(rule.key != DEFAULT_RULE for rule in written):
-        return [*enabled, Rule(DEFAULT_RULE, "default", RuleSpec())]
+        return [*enabled, Rule(DEFAULT_RULE, "default", RuleSpec(), is_built_in=True)]
     others = (rule for rule in enabled if rule.key != DEFAULT_RULE)
     specific = tuple(rule for rule in others if rule.spec.jobs or rule.spec.tags)
     return [

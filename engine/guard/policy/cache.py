@@ -71,4 +71,4 @@ def readable_specs[S: Spec](
     """Yield resources with their parsed specs, skipping those this release cannot parse."""
     for resource in resources:
         with suppress(ValidationError):
-            yield resource, kind.model_validate(resource.body)
+            yield resource, kind.model_validate({**kind.former_defaults, **resource.body})

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 NODE_AUTH: Final = "node"
 """The authentication method of a vault that uses the node's own cloud identity."""
+ALL_NAMESPACES: Final = "*"
 
 
 class VaultAccess(NamedTuple):

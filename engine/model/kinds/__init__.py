@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, ClassVar, Final, NamedTuple
 
 from pydantic import SecretStr, ValidationError
+from pydantic_core import to_jsonable_python
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.extensions import UnusableExtension, load
@@ -45,6 +46,8 @@ class Spec(Checked):
 
     also_in_names: ClassVar[str] = ""
     """Extra characters allowed in the names of this kind's resources."""
+    former_defaults: ClassVar[Mapping[str, Any]] = {}
+    """What a stored body means without these fields, whose defaults have changed since."""
 
     def new_problems(self) -> list[Problem]:
         """Return problems that prevent saving the resource but not reading a stored one."""
@@ -175,6 +178,7 @@ class Kind(NamedTuple):
         resource_namespace = "" if self.is_global else str(document.get("namespace") or namespace)
         explicit = spec.model_dump(mode="json", exclude_unset=True, exclude=set(hidden))
         explicit |= {name: HIDDEN for name in secrets if name in spec_fields}
+        body |= {name: explicit[name] for name in spec.former_defaults if name in explicit}
         name = str(self.name_in(document))
         required = keys_with_effect(Effect.REQUIRE, self.name, resource_namespace, body)
         return ValidatedResource(
@@ -216,8 +220,21 @@ class Kind(NamedTuple):
             if not field.is_required()
         }
         hidden = dict.fromkeys(self.secret_fields, "") | dict.fromkeys(resource.sealed, HIDDEN)
-        body = {name: (defaults | resource.body | hidden).get(name) for name in fields}
-        return document_of(resource, body, self.identity)
+        values = {**defaults, **self.spec.former_defaults, **resource.body, **hidden}
+        return document_of(resource, {name: values.get(name) for name in fields}, self.identity)
+
+    def with_changed_defaults(self, body: Document, stored: Resource | None) -> Document:
+        """Return the body to store, which states the fields whose defaults have changed.
+
+        A resource that has always relied on a former default keeps it, until it is given another.
+        """
+        body = dict(body)
+        for name, former in self.spec.former_defaults.items():
+            if stored and name not in stored.body and body.get(name, former) == former:
+                body.pop(name, None)
+            else:
+                body.setdefault(name, to_jsonable_python(self.spec.model_fields[name].default))
+        return body
 
 
 _PLURAL: Final = re.compile(r"[a-z][a-z0-9_-]*")

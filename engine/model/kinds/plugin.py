@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import Field, field_validator
 
@@ -27,6 +27,8 @@ from engine.model.validation.checked import (
 class PluginSpec(Spec):
     """A WebAssembly module that validates jobs and modifies their requests and responses."""
 
+    former_defaults: ClassVar[Mapping[str, Any]] = {"on_error": "ignore"}
+
     module: Annotated[str, Field(pattern="^[0-9a-f]{64}$")]
     """The SHA-256 digest of the module that `chronosctl config plugin add` uploads."""
     namespaces: Annotated[Names, Field(json_schema_extra=reference_schema("namespace"))] = ()
@@ -35,9 +37,9 @@ class PluginSpec(Spec):
     tags: JobTags = ()
     enabled: bool = True
     """Whether the plugin is called."""
-    on_error: Literal["ignore", "fail"] = "ignore"
-    """What to do if the plugin fails or times out. ignore: continue without it. fail: reject the
-    document or fail the run."""
+    on_error: Literal["ignore", "fail"] = "fail"
+    """What to do if a hook other than `after` fails or times out. fail: reject the document or fail
+    the attempt. ignore: continue without the plugin."""
     timeout: Duration = "100ms"
     """The CPU time limit for each plugin call, up to 1s."""
     memory: Annotated[int, Field(ge=1, le=limits.PLUGIN_MEMORY.maximum)] = 32

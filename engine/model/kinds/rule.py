@@ -58,8 +58,8 @@ class RuleSpec(Spec):
     jobs: JobNames = ()
     tags: JobTags = ()
     namespaces: Annotated[Names, Field(json_schema_extra=reference_schema("namespace"))] = ()
-    """Limits the rule to these namespaces, or * for any. If you may not read the runs of all
-    namespaces, the default is the rule's own namespace."""
+    """Limits the rule to these namespaces, or * for any. The default is the rule's own namespace
+    and those in `jobs`. A rule in `default` covers all, if you may read the runs of all."""
     after: Annotated[int, Field(ge=1, le=1_000)] = 1
     """The number of consecutive failed or missed runs that raises an alert."""
     done_by: str = ""

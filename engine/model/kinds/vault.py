@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import lru_cache
-from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Final, Literal, Self
 from urllib.parse import urlsplit
 
 import msgspec
@@ -15,7 +16,7 @@ from engine.core.errors import Problem
 from engine.core.extensions import extension_names
 from engine.model.credentials.hosts import host_port_of, read_host
 from engine.model.credentials.references import REFERENCE, looks_like_reference
-from engine.model.credentials.vault import NODE_AUTH, Vault, VaultAccess
+from engine.model.credentials.vault import ALL_NAMESPACES, NODE_AUTH, Vault, VaultAccess
 from engine.model.jobs.job import Document
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import Pem
@@ -46,6 +47,8 @@ _URLS: Final = {
 @kind("vault", plural="vaults", is_global=True)
 class VaultSpec(Spec):
     """An external secret store. Jobs refer to its secrets as `${secret:VAULT/PATH#FIELD}`."""
+
+    former_defaults: ClassVar[Mapping[str, Any]] = {"namespaces": [ALL_NAMESPACES]}
 
     provider: Provider
     """The type of secret store. vault: HashiCorp Vault or OpenBao. aws: Secrets Manager. google:
@@ -81,8 +84,8 @@ class VaultSpec(Spec):
         Field(
             max_length=limits.LIST_ITEMS.maximum, json_schema_extra=reference_schema("namespace")
         ),
-    ] = ()
-    """The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."""
+    ] = ("default",)
+    """The namespaces whose jobs may use the vault's secrets, or * for all."""
     hosts: Annotated[tuple[str, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
     """The hosts to which the vault's secrets may be sent, in the same format as for a secret. If
     empty, any host."""
@@ -107,6 +110,13 @@ class VaultSpec(Spec):
                 "in password"
             )
         return url.rstrip("/")
+
+    @field_validator("namespaces")
+    @classmethod
+    def _has_namespaces(cls, namespaces: tuple[str, ...]) -> tuple[str, ...]:
+        if not namespaces:
+            raise ValueError('is empty; list the namespaces that may use the vault, or "*" for all')
+        return namespaces
 
     @field_validator("hosts")
     @classmethod
@@ -164,7 +174,7 @@ def _vault_of(name: str, body: bytes, password: str, session_token: str) -> Vaul
     """Build and cache a `Vault`, since every attempt that uses one of its secrets needs it."""
     fields: dict[str, Any] = {
         field: tuple(value) if isinstance(value, list) else value
-        for field, value in msgspec.json.decode(body).items()
+        for field, value in {**VaultSpec.former_defaults, **msgspec.json.decode(body)}.items()
     }
     spec = VaultSpec.model_construct(None, **fields)
     access = VaultAccess(
@@ -181,4 +191,5 @@ def _vault_of(name: str, body: bytes, password: str, session_token: str) -> Vaul
         session_token=session_token,
     )
     refresh_us, keep_us = parse_duration(spec.refresh), parse_duration(spec.keep or "0")
-    return Vault(name, access, spec.namespaces, spec.hosts, refresh_us, keep_us)
+    namespaces = () if ALL_NAMESPACES in spec.namespaces else spec.namespaces
+    return Vault(name, access, namespaces, spec.hosts, refresh_us, keep_us)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from msgspec import structs
+
+from engine.model.resource import OVERRIDDEN_DELAYS, delays_of
 from engine.state.levels import Rules
 from engine.state.migrations.compatibility import remove_compatibility
 from engine.state.migrations.conversion import convert_records
@@ -37,6 +40,8 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
         state.unredacted_until_us = state.now if state.jobs else 0
     if rules.has_one_table_of_defaults and not state.has_explicit_defaults:
         write_former_defaults(state)
+    if rules.holds_back_built_in_alerts and not state.rules.holds_back_built_in_alerts:
+        _note_overridden_delays(state)
 
 
 def _convert_queries(state: State) -> None:
@@ -44,3 +49,10 @@ def _convert_queries(state: State) -> None:
         resource = query.as_resource()
         state.resources.setdefault(resource.key, resource)  # an edit has made a resource already
     state.queries = {}
+
+
+def _note_overridden_delays(state: State) -> None:
+    """Keep stored alert rules from holding back alerts that their channels have been getting."""
+    for key, rule in state.resources.items():
+        if rule.kind == "rule" and (delays := delays_of(rule.body)):
+            state.resources[key] = structs.replace(rule, own=rule.own | {OVERRIDDEN_DELAYS: delays})

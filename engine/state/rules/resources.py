@@ -9,6 +9,7 @@ from collections.abc import Collection
 
 from engine.core.ids import JobId
 from engine.model.credentials.references import is_local, parse_vault_reference
+from engine.model.credentials.vault import ALL_NAMESPACES
 from engine.model.jobs.job import JobSpec
 from engine.model.references import JOB_REFERENCES
 from engine.model.resource import (
@@ -214,7 +215,8 @@ def _reject_unusable_vault(state: State, name: str, namespace: str) -> Rejected 
     vault = state.resources.get(key_of(VAULT, "", name))
     if vault is None:
         return _conflict(f"there is no vault {name}", f"chronosctl config vault set {name}")
-    if namespace in (vault.body.get("namespaces") or (namespace,)):
+    served = vault.body.get("namespaces") or (namespace,)
+    if namespace in served or (ALL_NAMESPACES in served and state.rules.has_vault_wildcards):
         return None
     command = f"chronosctl config vault set {name} --namespace {namespace}"
     hint = f"ask the vault's administrator to run: {command}"

@@ -76,14 +76,14 @@ async def teams(tmp_path):
         yield teams
 
 
-async def test_alert_rules_cover_the_namespace_of_a_team_and_all_for_an_administrator(teams):
+async def test_alert_rules_cover_their_namespace_unless_an_administrator_widens_them(teams):
     for number, selectors in enumerate(({"jobs": ["backup"]}, {"tags": ["team:data"]}, {})):
         own = {"kind": "rule", "name": f"own{number}", "namespace": "b"} | selectors
         assert (await teams.ok("b", "rules", own))["namespaces"] == ["b"]
         await teams.ok("root", f"rules/b/own{number}", own, "PUT")
         assert teams.covered(f"b/own{number}") == "b"
         shared = own | {"name": f"all{number}"}
-        await teams.ok("root", "rules", shared)
+        await teams.ok("root", "rules", shared | {"namespaces": []})
         await teams.ok("root", f"rules/b/all{number}", shared, "PUT")
         assert (await teams.call("b", f"rules/b/all{number}", shared, "PUT")).status_code == 403
         assert teams.covered(f"b/all{number}") == "ab"
@@ -104,7 +104,7 @@ async def bea(teams):
     teams.keys["bea"] = bearer(key["secret"])
 
 
-async def test_the_rule_of_a_team_that_reads_everything_covers_everything(teams, bea):
+async def test_the_rule_of_a_team_that_reads_everything_covers_what_it_names(teams, bea):
     await teams.ok("b", "channels", {"name": "pager", "namespace": "b", "address": CHANNEL})
     await teams.ok("root", "rules", {"name": "default"})
 
@@ -116,23 +116,20 @@ async def test_the_rule_of_a_team_that_reads_everything_covers_everything(teams,
 
     for _ in range(2):
         covered, warning = await save("tagged", tags=["team:data"])
-        assert covered == "ab"
-        assert "covers all namespaces" in warning
+        assert covered == "b"
+        assert "only the jobs of b" in warning
     assert await save("explicit", tags=["team:data"], namespaces=["b"]) == ("b", "")
-    covered, warning = await save("named", jobs=["a/backup"])
-    assert covered == "a"
-    assert "covers a, b" in warning
+    assert await save("named", jobs=["a/backup"]) == ("a", "")
     assert await save("teams", by="b", jobs=["backup"]) == ("b", "")
     for name, by, fields in (
         ("teams", "bea", {"jobs": ["backup"]}),  # keeps its stored scope
         ("outputs", "bea", {"jobs": ["backup"], "on": ["succeeded"]}),
         ("plain", "bea", {}),
-        ("plain", "root", {}),
     ):
         covered, warning = await save(name, by, **fields)
         assert covered == "b"
         assert "only the jobs of b" in warning
-    await save("alarms", on=["alarm"])
+    await save("alarms", on=["alarm"], namespaces=["*"])
     (rule,) = [rule for rule in rules_of(teams.view) if rule.key == "rule/b/alarms"]
     assert rule.spec.covers_namespace("")
     assert rule.may_notify("channel/b/pager", "")
@@ -141,7 +138,7 @@ async def test_the_rule_of_a_team_that_reads_everything_covers_everything(teams,
 async def test_a_rule_of_0_1_2_keeps_paging_for_all_teams_if_it_has_an_owner(teams):
     await teams.ok("b", "channels", {"name": "pager", "namespace": "b", "address": CHANNEL})
     rule = {"name": "all", "namespace": "b", "channels": ["pager"]}
-    await teams.ok("root", "rules", rule)
+    await teams.ok("root", "rules", rule | {"namespaces": []})
     state = teams.view._state
     for level, covered in ((5, "b"), (4, "ab")):
         mark_stored_rules(state, rules_at(level))
@@ -149,33 +146,28 @@ async def test_a_rule_of_0_1_2_keeps_paging_for_all_teams_if_it_has_an_owner(tea
     assert (await teams.call("b", "rules/b/all", rule | {"after": 2}, "PUT")).status_code == 403
     edited = await teams.call("root", "rules/b/all", rule | {"after": 2}, "PUT")
     assert edited.is_success
-    assert "covers all namespaces" in edited.headers["X-Chronos-Warnings"]
     assert teams.covered("b/all") == "ab"
     state.ownerships["rule/b/all"] = Ownership(owner="")
     assert teams.covered("b/all") == "b"
 
 
-async def test_the_report_of_a_team_that_reads_everything_covers_everything(teams, bea):
+async def test_the_report_of_a_team_that_reads_everything_covers_its_namespace(teams, bea):
     await teams.ok("b", "channels", {"name": "pager", "namespace": "b", "address": CHANNEL})
-    for name, fields, scope, warning in (
-        ("plain", {}, "", "covers all namespaces"),
-        ("sent", {"channel": "pager"}, "b", "only the jobs of b"),
-    ):
+    for name, fields in (("plain", {}), ("sent", {"channel": "pager"})):
         dispatch = {"type": "report", "report": {"kind": "weekly"} | fields}
         job = {"name": name, "namespace": "b", "schedule": "@daily", "dispatch": dispatch}
         response = await teams.call("bea", "jobs", job)
-        assert teams.view.job(f"b/{name}").spec.report.scope == scope
-        assert warning in response.headers["X-Chronos-Warnings"]
+        assert teams.view.job(f"b/{name}").spec.report.scope == "b"
+        assert "only the jobs of b" in response.headers["X-Chronos-Warnings"]
 
 
-async def test_a_report_to_a_teams_channel_covers_that_team_whoever_saves_it(teams):
+async def test_only_a_report_in_the_namespace_default_covers_all_namespaces(teams):
+    await teams.ok("root", "channels", {"name": "pager", "address": CHANNEL})
     dispatch = {"type": "report", "report": {"kind": "weekly", "channel": "pager"}}
     for namespace, scope in (("b", "b"), ("default", "")):
-        channel = {"name": "pager", "namespace": namespace, "address": CHANNEL}
-        await teams.ok("root", "channels", channel)
-        job = {"name": namespace, "namespace": "b", "schedule": "@daily", "dispatch": dispatch}
+        job = {"name": "r", "namespace": namespace, "schedule": "@daily", "dispatch": dispatch}
         await teams.ok("root", "jobs", job)
-        assert teams.view.job(f"b/{namespace}").spec.report.scope == scope
+        assert teams.view.job(f"{namespace}/r").spec.report.scope == scope
 
 
 async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams, bea):
@@ -186,14 +178,14 @@ async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams, 
         jobs = (teams.view.job(f"{team}/backup") for team in "ab")
         return "".join(job.namespace for job in jobs if rule.applies_to(job, AlertKind.FAILED))
 
-    for name, jobs, covered in (("own", ["backup"], "ab"), ("other", ["a/backup"], "a")):
+    for name, jobs, covered in (("own", ["backup"], "b"), ("other", ["a/backup"], "a")):
         await teams.ok("bea", "rules", {"name": name, "namespace": "b", "jobs": jobs})
         assert (teams.covered(f"b/{name}"), left_to_default()) == (covered, "a")
     await teams.ok("bea", "rules", {"name": "all", "namespace": "b", "jobs": ["*/backup"]})
     assert (teams.covered("b/all"), left_to_default()) == ("ab", "a")
     await teams.ok("bea", "rules", {"name": "later", "namespace": "b"})
     await teams.ok("bea", "rules/b/later", {"jobs": ["backup"]}, "PATCH")
-    assert (teams.covered("b/later"), left_to_default()) == ("ab", "a")
+    assert (teams.covered("b/later"), left_to_default()) == ("b", "a")
     for name in ("own", "all"):
         widened = await teams.call("bea", f"rules/b/{name}", {"namespaces": []}, "PATCH")
         assert widened.status_code == 403
@@ -201,7 +193,7 @@ async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams, 
         rule = {"name": "wide", "namespace": "b"} | wide
         assert (await teams.call("b", "rules", rule)).status_code == 403
     earlier = {"name": "earlier", "namespace": "b", "jobs": ["backup"]}
-    await teams.ok("root", "rules", earlier)  # stored as releases store it
+    await teams.ok("root", "rules", earlier | {"namespaces": []})  # stored as releases store it
     await teams.ok("bea", "rules/b/earlier", earlier, "PUT")
     assert (teams.covered("b/earlier"), left_to_default()) == ("ab", "")
 
@@ -214,7 +206,8 @@ async def test_an_explicit_scope_is_stored_or_refused_and_an_omitted_one_is_kept
         await teams.ok("root", path)
 
     path = "rules/b/r"
-    await teams.ok("root", "rules", {"name": "r", "namespace": "b", "jobs": ["backup"]})
+    rule = {"name": "r", "namespace": "b", "jobs": ["backup"], "namespaces": []}
+    await teams.ok("root", "rules", rule)
     for empty in (None, []):
         await teams.ok("root", path, {"namespaces": ["b"]}, "PATCH")
         assert (await teams.call("b", path, {"namespaces": empty}, "PATCH")).status_code == 403
@@ -241,7 +234,7 @@ async def test_an_explicit_scope_is_stored_or_refused_and_an_omitted_one_is_kept
 
 
 async def test_report_jobs_and_tag_pauses_cover_the_namespace_of_a_team(teams):
-    for by, filters, scope in (("b", {}, "b"), ("b", {"tags": TAGS}, "b"), ("root", {}, "")):
+    for by, filters, scope in (("b", {}, "b"), ("b", {"tags": TAGS}, "b"), ("root", {}, "b")):
         dispatch = {"type": "report", "report": {"kind": "weekly"} | filters}
         name = f"{by}{len(filters)}"
         job = {"name": name, "namespace": "b", "schedule": "@daily", "dispatch": dispatch}

@@ -226,7 +226,9 @@ def test_a_reference_blocks_a_deletion_or_does_not_reach_the_next_of_that_name(
 
 @pytest.mark.parametrize("kind", KINDS_USED_BY_JOBS)
 def test_a_resource_cannot_be_deleted_while_a_job_uses_it(machine, kind):
-    target = create(machine, kind, "old", **({"namespaces": []} if kind == "vault" else {}))
+    target = create(
+        machine, kind, "old", **({"namespaces": ["default"]} if kind == "vault" else {})
+    )
     machine.add("user", **JOBS_NAMING_OLD[kind])
     refusal = machine.refused(ApplyResources(delete=(target,)))
     assert refusal.message == f"the job default/user names {target}"

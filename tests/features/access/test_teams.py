@@ -136,30 +136,31 @@ def test_deleting_a_user_names_their_join_tokens(teams):
     teams.call("root", "DELETE keys/worker")
 
 
-def test_a_rule_or_report_that_reaches_further_warns(teams):
+def test_an_administrators_rule_or_report_covers_only_what_it_names(teams):
     teams.run("ann", f"alert channel set ops {URL}")
     for selectors, covered in (
-        ({}, "shop"),
-        ({"tags": ["a"]}, "*"),
-        ({"jobs": ["zebra/a"]}, "zebra"),
+        ({}, ["shop"]),
+        ({"tags": ["a"]}, ["shop"]),
+        ({"jobs": ["zebra/a"]}, ["zebra"]),
+        ({"jobs": ["a", "zebra/a"]}, ["shop", "zebra"]),
+        ({"tags": ["a"], "namespaces": ["*"]}, ["*"]),
     ):
-        rule = teams.call("root", "POST rules", name="r", channels=["ops"], **SHOP, **selectors)
-        assert rule["covered_namespaces"] == [covered]
-        assert ("to limit it" in teams.warnings) is (covered != "shop")
+        rule = teams.call("root", "POST rules", name="r", **SHOP, **selectors)
+        assert (rule["covered_namespaces"], teams.warnings) == (covered, "")
         teams.call("root", "DELETE rules/shop/r")
-    report = {"type": "report", "report": {"kind": "weekly", "channel": "ops"}}
-    teams.call("root", "POST jobs", name="weekly", schedule="@weekly", dispatch=report, **SHOP)
-    assert teams.call("root", "GET jobs/shop/weekly")["dispatch"]["report"]["namespace"] == "shop"
-    report["report"]["namespace"] = ""
-    teams.call("root", "POST jobs", name="all", schedule="@weekly", dispatch=report, **SHOP)
-    assert "covers all namespaces" in teams.warnings
-    assert "default/ops" in teams.warnings
+    for name, fields, covered in (("own", {}, "shop"), ("all", {"namespace": ""}, "")):
+        report = {"type": "report", "report": {"kind": "weekly", **fields}}
+        job = teams.call(
+            "root", "POST jobs", name=name, schedule="@weekly", dispatch=report, **SHOP
+        )
+        assert job["dispatch"]["report"].get("namespace", "") == covered
 
 
-def test_moving_a_query_warns(teams):
+def test_a_query_moves_only_if_its_namespace_is_named(teams):
     teams.call("root", "POST queries", name="mine", namespace="zebra", sql="SELECT 1")
-    teams.call("root", "PUT queries/mine", sql="SELECT 2", **SHOP)
-    assert "zebra/mine was moved to shop" in teams.warnings
+    teams.call("root", "PUT queries/mine", 400, sql="SELECT 2", **SHOP)
+    assert teams.call("root", "PUT queries/mine", sql="SELECT 2")["namespace"] == "zebra"
+    assert teams.call("root", "PUT queries/zebra/mine", sql="SELECT 2", **SHOP)["version"] == 3
 
 
 def test_commands_use_the_home_namespace(teams):

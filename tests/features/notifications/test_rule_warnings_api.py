@@ -16,18 +16,17 @@ async def warnings(client, rule):
 @pytest.mark.parametrize(
     ("fields", "effect"),
     [
-        ({"after": 3}, "after"),
-        ({"after": 3, "channels": []}, "after"),
-        ({"quiet": "22:00-07:00", "remind_every": "1h"}, "quiet"),
+        ({"after": 3}, ""),
+        ({"quiet": "22:00-07:00"}, ""),
         ({}, "does not limit"),
         ({"channels": []}, ""),
-        ({"after": 3, "enabled": False}, ""),
+        ({"enabled": False}, ""),
         ({"done_by": "06:00"}, ""),
         ({"on": ["succeeded"], "quiet": "22:00-07:00"}, ""),
-        ({"after": 3, "channels": ["reports"]}, ""),
+        ({"channels": ["reports"]}, ""),
     ],
 )
-async def test_a_rule_that_cannot_hold_back_alerts_gets_a_warning(client, fields, effect):
+async def test_a_rule_that_only_selects_alerts_gets_a_warning(client, fields, effect):
     await client.post("/api/v1/channels", json=CHANNEL)
     await client.post("/api/v1/channels", json=CHANNEL | {"name": "reports", "reports_only": True})
     text = await warnings(client, RULE | fields)
@@ -37,4 +36,4 @@ async def test_a_rule_that_cannot_hold_back_alerts_gets_a_warning(client, fields
 async def test_there_is_no_warning_with_a_rule_named_default(client):
     await client.post("/api/v1/channels", json=CHANNEL)
     assert not await warnings(client, {"name": "default", "after": 2})
-    assert not await warnings(client, RULE | {"after": 3})
+    assert not await warnings(client, RULE)

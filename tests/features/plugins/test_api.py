@@ -15,6 +15,7 @@ from app.features.plugins.compiler import compile_into
 from app.features.plugins.usage import CONSECUTIVE_ERRORS_MAX
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.api_node import ApiNode
 from tests.kit.modules import constant_plugin, module, plugin
 from tests.kit.sizes import sampled
@@ -114,9 +115,9 @@ async def test_a_plugin_error_is_handled_according_to_on_error(
     pair: tuple[ApiNode, httpx.AsyncClient], made: Any
 ) -> None:
     _, client = pair
-    name = await made(plugin("unreachable"))
+    name = await made(plugin("unreachable"), on_error="ignore")
     assert (await client.post("/api/v1/jobs", json=JOB)).is_success
-    assert (await client.patch(f"{PATH}/{name}", json={"on_error": "fail"})).is_success
+    assert (await client.patch(f"{PATH}/{name}", json={"on_error": None})).is_success
     refused = await client.post("/api/v1/jobs", json=JOB | {"name": "second"})
     assert refused.status_code == 400
     assert (
@@ -311,7 +312,7 @@ def retry_of(request):
 async def test_a_retry_is_not_sent_while_the_before_hook_fails(pair, made):
     api_node, client = pair
     request = await begin_attempt(api_node, client)
-    name = await made("no JSON", "before", on_error="fail")
+    name = await made("no JSON", "before")
     for attempt in (request, retry_of(request)):
         assert str(run_request_hooks(api_node, attempt)).startswith(f"the plugin {name} failed")
 
@@ -334,3 +335,15 @@ async def test_before_is_not_called_again_for_a_run_that_it_admitted(pair, made)
         assert isinstance(run_request_hooks(api_node, attempt), Request)
     status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
     assert status["calls"]["before"]["calls"] == 1
+
+
+@pytest.mark.slow
+async def test_a_plugin_of_an_earlier_release_stays_optional(pair, made):
+    api_node, client = pair
+    name = await made(plugin("unreachable"))
+    body = {"module": api_node.store.view.resource(f"plugin//{name}").body["module"]}
+    stored = Draft(kind="plugin", namespace="", name=name, body=body)
+    api_node.store.apply(ApplyResources(save=(stored,)))
+    edited = await client.patch(f"{PATH}/{name}", json={"description": "edited"})
+    assert edited.json()["data"]["on_error"] == "ignore"
+    assert (await client.post("/api/v1/jobs", json=JOB)).is_success

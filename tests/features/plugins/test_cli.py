@@ -41,13 +41,13 @@ def test_a_plugin_is_added_updated_and_disabled(
         "config", "plugin", "add", "own", str(file), "--tag", "team:data", "--setting", "limit=2"
     )
     assert added.output == "own is at version 1, and called for: request\n"
-    assert run("config", "plugin", "set", "own", "--on-error", "fail").exit_code == 0
+    assert run("config", "plugin", "set", "own", "--on-error", "ignore").exit_code == 0
     assert run("config", "plugin", "disable", "own").output == "own is off\n"
     (line,) = run("config", "plugin", "list").output.splitlines()[1:2]
     assert line.split()[:3] == ["own", "off", "request"]
     spec = json.loads(run("config", "plugin", "show", "own", "-o", "json").output)
     assert (spec["settings"], spec["tags"]) == ({"limit": "2"}, ["team:data"])
-    assert (spec["on_error"], spec["enabled"]) == ("fail", False)
+    assert (spec["on_error"], spec["enabled"]) == ("ignore", False)
 
 
 def test_each_language_has_an_example(run: Run, tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ import httpx
 import pytest
 
 from app.writes.resources import open_vault
+from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.api_node import ApiNode
 from tests.kit.servers.clouds import Clouds
 
@@ -130,3 +131,31 @@ async def test_a_connection_takes_its_password_from_a_vault(
             assert message in tried.text
     finally:
         target.stop()
+
+
+VAULT = {"name": "k8s", "provider": "kubernetes", "password": "x"}
+
+
+async def test_a_vault_serves_other_namespaces_only_if_it_says_so(api_node, client):
+    assert (await client.post(VAULTS, json=VAULT)).status_code == 201
+    assert (await client.post(JOBS, json=job())).status_code == 201
+    assert "is not for jobs of the namespace etl" in await reason(client, job(namespace="etl"))
+    assert '"*"' in await reason(client, VAULT | {"name": "empty", "namespaces": []}, VAULTS)
+
+    assert (await client.patch(f"{VAULTS}/k8s", json={"namespaces": ["*"]})).is_success
+    assert (await client.post(JOBS, json=job(namespace="etl"))).status_code == 201
+    assert open_vault(api_node.store.view, api_node.keyring, "k8s").namespaces == ()
+    assert (await client.put(f"{VAULTS}/k8s", json=VAULT)).is_success
+    assert open_vault(api_node.store.view, api_node.keyring, "k8s").namespaces == ("default",)
+
+
+async def test_a_vault_of_an_earlier_release_keeps_serving_all_namespaces(api_node, client):
+    stored = Draft(kind="vault", namespace="", name="k8s", body={"provider": "kubernetes"})
+    api_node.store.apply(ApplyResources(save=(stored,)))
+    saved = await client.put(f"{VAULTS}/k8s", json=VAULT)
+    assert saved.json()["data"]["namespaces"] == ["*"]
+    assert (await client.post(JOBS, json=job(namespace="etl"))).status_code == 201
+    assert open_vault(api_node.store.view, api_node.keyring, "k8s").namespaces == ()
+
+    assert (await client.patch(f"{VAULTS}/k8s", json={"namespaces": ["default"]})).is_success
+    assert "is not for jobs" in await reason(client, job("b", namespace="etl"))

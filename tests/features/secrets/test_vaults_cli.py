@@ -20,7 +20,7 @@ def test_a_vault_is_created_updated_and_tested(run: Run, served_api_node: ApiNod
         )
         assert created.output == "k8s saved; try it: chronosctl config vault test k8s\n"
         assert (
-            run("config", "vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
+            run("config", "vault", "set", "k8s", "--namespace", "*", "--keep", "0s").exit_code == 0
         )
         vault = open_vault(served_api_node.store.view, served_api_node.keyring, "k8s")
         assert (vault.namespaces, vault.keep_us) == ((), 0)

@@ -68,10 +68,12 @@ async def test_a_rename_cannot_hide_a_cycle(pipeline):
     assert "wait for each other" in error["message"]
 
 
-async def test_an_export_under_another_name_warns_that_it_is_a_second_job(pipeline):
+async def test_an_export_under_another_name_does_not_become_a_second_job(pipeline):
     exported = await pipeline.add("extract", "0 2 * * *")
-    await pipeline.call("jobs/apply", {"jobs": [exported | {"name": "fetch"}]})
-    assert "write renamed_from: extract" in pipeline.warnings
+    renamed = exported | {"name": "fetch"}
+    error = await pipeline.call("jobs/apply", {"jobs": [renamed]}, status=400)
+    assert "write renamed_from: extract" in str(error)
+    await pipeline.call("jobs/apply", {"jobs": [renamed | {"renamed_from": "extract"}]})
 
 
 async def test_a_rename_that_cannot_take_effect_is_refused(pipeline):
@@ -151,3 +153,31 @@ async def test_a_triggers_file_cannot_bring_back_a_former_name(pipeline):
     refusal = await pipeline.call("apply", documents("fetch", "extract"), status=400)
     assert "default/extract, which has been renamed" in str(refusal)
     await pipeline.call("apply", documents("extract", "extract"))  # the job gets its name back
+
+
+def naming(kind, name):
+    fields = {
+        "rule": {"jobs": [name]},
+        "query": {"sql": f"SELECT * FROM run_file('{name}', 'a.csv')"},
+        "subscription": {
+            "url": TARGET,
+            "event_types": ["chronos.job.*"],
+            "filter": f"event.data.job == '{name}'",
+        },
+    }
+    return {"documents": [{"kind": kind, "name": "r", **fields[kind]}]}
+
+
+@pytest.mark.parametrize(
+    ("kind", "prefix"), [("rule", ""), ("rule", "default/"), ("subscription", ""), ("query", "")]
+)
+async def test_an_unedited_file_cannot_undo_a_rename(pipeline, kind, prefix):
+    await pipeline.add("extract", "@manually")
+    await pipeline.call("apply", naming(kind, f"{prefix}extract"))
+    for old, new in (("extract", "pull"), ("pull", "fetch")):
+        await pipeline.edit(old, name=new)
+        assert pipeline.api_node.history.wait_for(pipeline.view.applied_index, 10)
+        refusal = await pipeline.call("apply", naming(kind, f"{prefix}extract"), status=400)
+        assert "default/extract, which has been renamed" in str(refusal)
+    await pipeline.call("apply", naming(kind, f"{prefix}fetch"))
+    await pipeline.call("apply", naming(kind, f"{prefix}not-created-yet"))
