@@ -68,6 +68,7 @@ class AlarmCode(StrEnum):
     HISTORY_LOST = "history_lost", f"{_HELP}#disks-and-history"
     RETENTION_BLOCKED = "retention_blocked", f"{_HELP}#disks-and-history"
     BACKUP_FAILING = "backup_failing", f"{_HELP}#disks-and-history"
+    BACKUPS_LOST = "backups_lost", f"{_HELP}#disks-and-history"
     RECOVERY_KEY_MISSING = "recovery_key_missing", "operations/backup-and-restore#the-recovery-key"
     COLD_STORAGE_FAILING = "cold_storage_failing", f"{_HELP}#disks-and-history"
     # Jobs and workers
@@ -99,6 +100,7 @@ class AlarmCode(StrEnum):
     TRIGGER_SOURCE_FAILING = "trigger_source_failing", f"{_HELP}#integrations"
     TRIGGER_SILENT = "trigger_silent", f"{_HELP}#integrations"
     SUBSCRIPTION_FAILING = "subscription_failing", f"{_HELP}#integrations"
+    EVENTS_ABANDONED = "events_abandoned", f"{_HELP}#integrations"
     CHANNEL_FAILING = "channel_failing", f"{_HELP}#integrations"
     GIT_SYNC_FAILING = "git_sync_failing", f"{_HELP}#integrations"
     GIT_SYNC_NEEDS_APPROVAL = "git_sync_needs_approval", f"{_HELP}#integrations"

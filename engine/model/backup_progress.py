@@ -46,3 +46,5 @@ class BackupProgress(Record, frozen=True, kw_only=True):
     """Recorded from log level 6 on."""
     is_location_wrong: bool | UnsetType = UNSET
     """Set if `fault` says that the location is another cluster's, or lacks the backup's files."""
+    emptied_us: Instant | UnsetType = UNSET
+    """When the location was last found without its earlier backups. Recorded from level 8 on."""

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.ids import Instant
 from engine.core.value import Record, Value
 
@@ -50,6 +52,7 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
         fault: the error that is holding up that event.
         has_new_keys: whether the events that are resent since a time get new delivery IDs.
         cursors: from log level 5, the exact progress of each range. Read it through `ranges`.
+        last_abandoned: from log level 8, the latest log entry that abandoned events.
     """
 
     entry: int
@@ -61,6 +64,12 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
     fault: str = ""
     cursors: dict[str, Cursor] = {}  # noqa: RUF012  # msgspec copies an empty default
     has_new_keys: bool = False
+    last_abandoned: int | UnsetType = UNSET
+
+    @property
+    def has_abandoned_events(self) -> bool:
+        """Whether events were abandoned that no resend has dealt with."""
+        return (self.last_abandoned or 0) > self.again
 
     @property
     def ranges(self) -> dict[str, Cursor]:

@@ -12,7 +12,7 @@ from app.features.backups.recovery_key import public_key_of
 from app.node.context import NodeContext
 from app.node.datadir import KEYS
 from engine.core.alarms import Alarm, AlarmCode
-from engine.core.clock import MINUTE_US, SECOND_US
+from engine.core.clock import MINUTE_US, SECOND_US, rfc3339
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.backup_progress import BackupProgress
@@ -70,6 +70,19 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[Alar
             )
 
 
+def lost_backup_alarms(view: View) -> Iterator[Alarm]:
+    """Yield an alarm for each emptied location, until a user requests a backup."""
+    for name, progress in enabled_backups(view):
+        if progress.emptied_us and progress.emptied_us > progress.asked_us:
+            yield Alarm(
+                AlarmCode.BACKUPS_LOST,
+                f"the earlier files of backup {name} are gone: it cannot restore any time before "
+                f"{rfc3339(progress.emptied_us)}; find out why, and then run chronosctl cluster "
+                f"backup run {name}",
+                name,
+            )
+
+
 class BackupMetrics(Collector):
     """Prometheus collector for the progress of backups.
 
@@ -111,6 +124,7 @@ def collector(node: NodeContext) -> BackupMetrics:
 def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     if not node.is_standby():
         yield from backup_alarms(node.view, node.clock.now_us(), node.control.uptime_s())
+        yield from lost_backup_alarms(node.view)
         yield from _recovery_key_alarms(node)
 
 

@@ -97,6 +97,12 @@ def may_be_empty(
     return is_emptied or is_new_machine
 
 
+def was_written_here(found: UsedLocation, progress: BackupProgress) -> bool:
+    """Return whether this node or its machine has written a backup to this location before."""
+    used = progress.location
+    return bool(used and used.url == found.url and set(used.writers).intersection(found.writers))
+
+
 def with_earlier_writers(found: UsedLocation, progress: BackupProgress) -> UsedLocation:
     """Return the record of a location to which this node has just written."""
     used = progress.location

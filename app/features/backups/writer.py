@@ -47,6 +47,7 @@ from app.features.backups.used_location import (
     describe_location,
     last_change_us,
     may_be_empty,
+    was_written_here,
     with_earlier_writers,
 )
 from app.features.plugins.catalog import modules_of
@@ -61,7 +62,7 @@ from engine.core.ids import Instant
 from engine.dispatch.egress import Egress
 from engine.history.storage.transfer import packed_range_end
 from engine.history.store import History
-from engine.model.backup_progress import BackupProgress
+from engine.model.backup_progress import BackupProgress, UsedLocation
 from engine.model.kinds.backup import BackupSpec
 from engine.model.resource import BACKUP, PLUGIN, Resource
 from engine.raft.membership import Membership
@@ -336,15 +337,40 @@ class BackupWriter:
         async with WorkerProcess(UPLOAD, BackupFile, folder, nice=NICE) as worker:
             uploader = BackupUploader(worker, task, folder, results, public_key_of(backup))
             advanced = None if wants_state else await self._write_increment(uploader, archived)
-            written = advanced or await self._write_snapshot(uploader, backup, archived)
+            if advanced:
+                written = advanced
+            else:
+                chains = await uploader.prune_and_list()
+                archived = await self._note_loss(backup, archived, found, chains)
+                written = await self._write_snapshot(uploader, backup, archived, chains)
             is_test_due = not spec.daily_at and self._clock.now_us() - written.checked_us >= DAY_US
             if is_test_due or not advanced:
                 await self._test_restore(backup, location, written.chain)
                 written = await self._prune(uploader, spec, written)
         used = with_earlier_writers(found, archived)
         return structs.replace(
-            written, location=used, fault=results.problem, is_location_wrong=UNSET
+            written,
+            location=used,
+            fault=results.problem,
+            is_location_wrong=UNSET,
+            emptied_us=archived.emptied_us,
         )
+
+    async def _note_loss(
+        self,
+        backup: Resource,
+        recorded: BackupProgress,
+        found: UsedLocation,
+        chains: Sequence[Chain],
+    ) -> BackupProgress:
+        """Record that a location has lost its backups, before a new one hides that."""
+        is_lost = was_written_here(found, recorded) and not any(chain.states for chain in chains)
+        if not (is_lost and self._store.view.rules().notes_emptied_backups):
+            return recorded
+        log.warning("earlier backups are gone", backup=backup.name)
+        noted = structs.replace(recorded, emptied_us=self._clock.now_us())
+        await self._record(backup, noted)
+        return noted
 
     async def _write_increment(
         self, uploader: BackupUploader, recorded: BackupProgress
@@ -357,10 +383,13 @@ class BackupWriter:
         return None
 
     async def _write_snapshot(
-        self, uploader: BackupUploader, backup: Resource, recorded: BackupProgress
+        self,
+        uploader: BackupUploader,
+        backup: Resource,
+        recorded: BackupProgress,
+        chains: Sequence[Chain],
     ) -> BackupProgress:
         folder, cluster = self._folder / backup.name, self._membership()
-        chains = await uploader.prune_and_list()
         chain, archived = await self._continue_chain(uploader, backup, chains, recorded)
         if cluster.log_id:
             await uploader.send(chain.name, Identity(cluster.log_id), msgspec.json.encode(cluster))

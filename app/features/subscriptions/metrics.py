@@ -39,6 +39,14 @@ def subscription_alarms(view: View, now: Instant) -> Iterator[Alarm]:
                 subject,
                 namespace,
             )
+        if progress.has_abandoned_events:
+            yield Alarm(
+                AlarmCode.EVENTS_ABANDONED,
+                f"the subscription {name} has abandoned events: see chronosctl event subscription "
+                f"status {name}, correct the cause, and resend them",
+                subject,
+                namespace,
+            )
 
 
 class SubscriptionMetrics(Collector):

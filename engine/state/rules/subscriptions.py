@@ -88,6 +88,9 @@ def move(state: State, command: MoveSubscriptions, context: Context) -> Decision
             entry, position = cursors[LIVE].start
             again = max(before.again, now.again)
             now = structs.replace(now, entry=entry, position=position, again=again, cursors=cursors)
+        has_abandoned = any(event.subscription == progress.subscription for event in lost)
+        if has_abandoned and context.rules.notes_abandoned_events:
+            now = structs.replace(now, last_abandoned=context.index)
         yield SubscriptionMoved(subscription=progress.subscription, delivered=now)
     return Accepted(value=len(current))
 

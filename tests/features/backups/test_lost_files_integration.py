@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from app.features.backups.messages import StorageLocation
-from app.features.backups.metrics import backup_alarms
+from app.features.backups.metrics import backup_alarms, lost_backup_alarms
 from app.features.backups.restore import restore
 from app.features.backups.storage import Storage
 from engine.raft.membership import Membership
@@ -76,8 +76,14 @@ async def test_a_directory_whose_files_were_moved_away_is_filled_again(node, sha
 
 @pytest.mark.parametrize("with_parent", [False, True])
 async def test_a_local_directory_that_was_deleted_is_created_again(node, share, with_parent):
+    view = node.api_node.store.view
+    assert not [*lost_backup_alarms(view)]
     shutil.rmtree(share.parent if with_parent else share)
     await check_recovery(node, share)
+    await node.look()
+    assert "earlier files of backup night are gone" in next(lost_backup_alarms(view)).message
+    await node.now()
+    assert not [*lost_backup_alarms(view)]
 
 
 async def test_an_older_empty_directory_can_take_the_place_of_the_backup(node, share, tmp_path):
@@ -100,6 +106,7 @@ async def test_a_backup_can_move_to_a_new_directory(node, tmp_path):
     edit = {"name": "night", "place": str(tmp_path / "new")}
     assert (await node.client.put("/api/v1/backups/night", json=edit)).is_success
     await check_recovery(node, tmp_path / "new")
+    assert not [*lost_backup_alarms(node.api_node.store.view)]
 
 
 @pytest.mark.parametrize("pattern", ["*/log-*", "*/rows-*", "*/state-*", "owner.json"])

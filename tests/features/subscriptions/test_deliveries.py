@@ -17,6 +17,7 @@ import pytest
 from app.config.load import load_config
 from app.features.subscriptions import deliveries, delivery
 from app.features.subscriptions.deliveries import SubscriptionManager
+from app.features.subscriptions.metrics import subscription_alarms
 from engine.core.clock import DAY_US, rfc3339
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
@@ -351,9 +352,12 @@ async def test_an_expression_error_abandons_the_event_until_it_is_corrected(prog
         assert errors.pop("1") == "the key cannot be evaluated: event.data has no shop"
         assert errors.pop("2").startswith("the filter cannot be evaluated")
         assert not errors
+        (alarm,) = subscription_alarms(api_node.store.view, 0)
+        assert "default/crm has abandoned events" in alarm.message
         await edit(client, key="'same'", filter="int(event.data.total) > 100")
         await resend(client)
         assert await settled(api_node, client) == {}
+        assert not [*subscription_alarms(api_node.store.view, 0)]
     assert accepted(program) == [1, 2]
     assert {event["chronoshops"] for event in program.came["/crm"]} == {1}
 
