@@ -14,6 +14,7 @@ from app.writes.destinations import check_destinations
 from app.writes.level import check_level
 from app.writes.references import for_caller
 from app.writes.refused import Refused, forbidden, own_change, refused, suspended
+from app.writes.shared_jobs import check_placements
 from engine.core.ids import sent_under, sub_request_id
 from engine.core.memory_budget import BUDGET
 from engine.guard.caller import Caller, responsible_user
@@ -90,13 +91,14 @@ class Proposer:
         """Check the caller's permissions for a command, and the hosts and machines that it uses.
 
         Raises:
-            Refused: none of the caller's roles permits the command, or it would use a host or
-                machine that is not allowed.
+            Refused: none of the caller's roles permits the command, it would use a host or
+                machine that is not allowed, or it would make every region run a shared job.
         """
         if isinstance(actor, Caller) and not command.IS_AUTOMATIC:
             self._check_caller(command, actor)
         check_destinations(self._store.view, command)
         check_machines(self._store.view, command)
+        check_placements(self._store.view, command, actor)
 
     def _check_caller(self, command: Command, caller: Caller) -> None:
         """Check that a caller may issue a command, and grants no permission that they lack."""

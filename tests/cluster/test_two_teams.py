@@ -231,5 +231,6 @@ def test_teams_stay_isolated_in_a_second_region(world: World, tmp_path) -> None:
             sweep.region_routes()
             assert not sweep.problems, "\n".join(sweep.problems)
             assert beta.canary("shared") in json.dumps(user.get("regions/-/jobs"))
-        for path in ("placements/shared", "regions/us"):
+        shared_jobs = [f"jobs/{team.name}/{team.canary('shared')}" for team in (alpha, beta)]
+        for path in (*shared_jobs, "placements/shared", "regions/us"):
             eu.call("DELETE", path)

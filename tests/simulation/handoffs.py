@@ -15,6 +15,7 @@ from msgspec import structs
 from engine.core.clock import SECOND_US
 from engine.federation.region_choice import choose_regions
 from engine.scheduler import planner
+from engine.state.messages.resources import ApplyResources
 from tests.simulation.federation import COUNTRIES, Federation
 
 EVENTS = 7
@@ -107,7 +108,9 @@ class Scenario:
             await self._place()
         elif event == "unplace" and self._placement and federation.regions["eu"].tasks:
             self._placement = None
-            await federation.regions["eu"].delete("placement//all")
+            # A user is refused this, but concurrent edits in two regions can have the same effect.
+            deletion = ApplyResources(delete=("placement//all",))
+            await federation.regions["eu"].store.propose(deletion, actor="test")
         elif event == "secret":
             await region.apply("secret", "token", value="s3cr3t")
             self.able["stored"].add(region.name)

@@ -292,15 +292,27 @@ def test_a_heartbeat_job_is_not_moved_to_a_region_that_receives_no_pings():
     run_scenario(scenario, TWO_REGIONS)
 
 
-def test_the_deletion_of_the_last_placement_reaches_other_regions():
+def test_a_shared_job_must_be_disabled_before_it_leaves_its_placement():
     async def scenario(federation):
         eu, us = federation.regions.values()
-        await eu.apply("placement", "all", **PREFER_US)
-        await eu.create_job("plain")
+        tags = {"shared": "yes"}
+        await eu.apply("placement", "all", tags=tags, **PREFER_US)
+        await eu.create_job("plain", tags=tags)
+        await sleep(5)
+        for change in (
+            eu.delete("placement//all"),
+            us.apply("placement", "all", namespaces=["other"]),
+            eu.edit_job("plain", tags={}),
+        ):
+            with pytest.raises(Refused, match=r"default/plain.*every region would run"):
+                await change
+        await eu.edit_job("plain", tags=tags, enabled=False)
         await sleep(5)
         await eu.delete("placement//all")
-        assert await outcomes(federation, "plain") == {"eu us"}
+        await sleep(5)
         assert us.view.resource("placement//all") is None
+        await eu.edit_job("plain", tags=tags, enabled=True)
+        assert await outcomes(federation, "plain") == {"eu"}
 
     run_scenario(scenario, TWO_REGIONS)
 
