@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from app.writes.jobs import (
@@ -46,6 +46,7 @@ class NodeHooks:
         lost_files: knows which files of runs no longer exist anywhere.
         resource_checks: check that what resources need outside the Raft log exists.
         deletion_checks: refuse to delete a resource that has the only copy of some data.
+        removal_checks: given a Raft address, refuse to remove a node whose data would be lost.
         hold_checks: find the legal holds that match nothing. They may block.
         resource_fields: by kind, returns additional API fields for each resource. It may block.
         status_fields: by field name, returns an additional value for the node's status.
@@ -71,6 +72,7 @@ class NodeHooks:
         self.lost_files: Callable[[], LostFiles] = LostFiles
         self.resource_checks: list[Confirm] = []
         self.deletion_checks: list[ConfirmDeletion] = []
+        self.removal_checks: list[Callable[[str], Awaitable[None]]] = []
         self.hold_checks: list[CheckHolds] = []
         self.resource_fields: dict[str, Callable[[Sequence[Resource]], Iterable[Document]]] = {}
         self.status_fields: dict[str, Callable[[], Any]] = {}

@@ -72,8 +72,9 @@ async def remove_member(
 ) -> Reply[RemainingMembers]:
     """Remove a node, given by its ID or Raft address. A leader hands over leadership first.
 
-    This is refused if the remaining nodes would have no quorum. The node gets five seconds to
-    finish its requests and statements. Any that remain are lost, unless `drain` is set.
+    This is refused if the remaining nodes would have no quorum, or while they fetch its files. The
+    node gets five seconds to finish its requests and statements. Any that remain are lost, unless
+    `drain` is set.
     """
     from app.features.cluster.members import MemberChanges
 

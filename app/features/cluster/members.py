@@ -65,11 +65,14 @@ class MemberChanges:
         """Remove the member with this Raft address, after briefly awaiting its attempts.
 
         Raises:
-            Refused: with `must_drain`, it has handed over but is still finishing attempts.
+            Refused: too few other nodes have its files or, with `must_drain`, it has handed over
+                but is still finishing attempts.
         """
         if self._raft.membership.voters == {node}:  # a learner must take over
             for learner in self._raft.membership.members:
                 await self.promote(learner)
+        for check in self._node.hooks.removal_checks:
+            await check(node)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(DRAIN_S):
                 return await self._complete(MemberChange(node, actor=actor, drains=True))

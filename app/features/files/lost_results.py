@@ -49,15 +49,17 @@ class LostResults(LostFiles):
 
     async def _found_nowhere(self, files: set[ContentId]) -> set[ContentId]:
         for _, url in self._node.peers.members():
-            files = files - await self._stored_on(url, [*files])
+            if files:
+                files = files - await self.stored_on(url, [*files])
         for archive in self._copier.archives(Area.FILES):
             if files:
                 files = files - await archive.stored_among(files)
         return files
 
-    async def _stored_on(self, url: str, files: list[ContentId]) -> set[ContentId]:
+    async def stored_on(self, url: str, files: list[ContentId]) -> set[ContentId]:
+        """Return those of some files that another node has. It is called even for none."""
         tokens, stored = self._node.peer_tokens, set[ContentId]()
-        for start in range(0, len(files), PAGE_FILES):
+        for start in range(0, len(files) or 1, PAGE_FILES):
             body = msgspec.json.encode(
                 CopyRequest(self._node.id, files[start : start + PAGE_FILES])
             )

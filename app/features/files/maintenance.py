@@ -106,10 +106,7 @@ class Maintenance:
         # Without cold storage, every node needs every result, so the next round tries again.
         if is_complete or has_cold_storage:
             await asyncio.to_thread(notes.set_note, _COMPARED, upto)
-        # The node is new, and its operator waits for one of these lines.
-        if not after and is_complete:
-            log.info("files fetched from another node")
-        elif not after:
+        if not (after or is_complete):
             log.warning("some files not fetched from another node, for lack of space")
 
     def _lacking_files(self, after: int) -> dict[ContentId, int]:

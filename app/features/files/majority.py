@@ -78,7 +78,7 @@ class MajorityCopier:
         missing = len(voters) // 2 + 1 - (address in voters)
         votes = []
         for member, url in node.peers.members():
-            task = asyncio.create_task(self._request_copy(member.node, url, contents))
+            task = asyncio.create_task(self.request_copy(member.node, url, contents))
             self._requests.add(task)
             task.add_done_callback(self._requests.discard)
             if member.raft_address in voters:
@@ -93,9 +93,10 @@ class MajorityCopier:
                 return True
         return False
 
-    async def _request_copy(
+    async def request_copy(
         self, name: str, url: str, contents: Sequence[ContentId]
     ) -> _Failure | None:
+        """Have one node fetch some content, and return why it could not, if so."""
         body = msgspec.json.encode(CopyRequest(self._node.id, [*contents]))
         try:
             response = await request_peer(

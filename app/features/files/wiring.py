@@ -62,6 +62,11 @@ def setup(node: NodeContext) -> None:
 
         eviction.delete_unused_code(node)
 
+    async def check_removal(address: str) -> None:
+        from app.features.files.handover import FileHandover
+
+        await node.get(FileHandover).check_removal(address)
+
     def make_room() -> None:
         for free_space in node.hooks.make_room:
             free_space()
@@ -71,5 +76,6 @@ def setup(node: NodeContext) -> None:
     node.history.kept_results = kept_results
     node.hooks.fetch_content = fetch_content
     node.hooks.lost_files = lost_files
+    node.hooks.removal_checks.append(check_removal)
     node.hooks.make_room.append(delete_unused_code)
     node.dispatch.contents.make_room = make_room

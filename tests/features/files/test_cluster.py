@@ -213,9 +213,9 @@ def test_files_of_another_namespace_are_not_left_out_silently(project):
     mixed["nodes"]["pay"] = {"type": "job", "config": {"job": "hr/mover"}}
     project.write({"main.sh": ""})
     project.apply(mixed)
+    assert "pay/* is not available, because its job is in another" in project.run("mixed")["error"]
+    project.apply(mixed | {"dependencies": ["hr/mover"]})
     project.succeed("mixed")
-    [warning] = project.latest("mixed.show")["warnings"]
-    assert "lacks pay, because it ran in another namespace" in warning
 
 
 def test_a_canary_tries_new_code(project):
@@ -326,6 +326,26 @@ def test_workers_get_code_and_files_through_the_loss_of_a_node(tmp_path, index):
         wait_for(lambda: [*(first.data_dir / "code").glob("stored/*/*")], what="the code's copy")
         project.node = first
         assert project.files(run) == {"big": b"1.0" * 3_000_000}
+
+
+def test_a_node_hands_over_its_files_before_it_is_removed(tmp_path):
+    with nodes_with_commands(tmp_path / "cluster", 3, ("host",)) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        project.apply(job("write", 'printf result > "$CHRONOS_FILES/out"'))
+        run = project.succeed("write")
+
+        def copies(node):
+            return [*(node.data_dir / "run-files").glob("stored/*/*")]
+
+        wait_for(lambda: all(map(copies, nodes.nodes)))
+        leaving = nodes.followers()[0]
+        remaining = [node for node in nodes.nodes if node is not leaving]
+        for node in remaining:
+            copies(node)[0].unlink()
+        project.ctl("cluster", "leave", leaving.name)
+        leaving.kill()
+        assert all(map(copies, remaining))
+        assert project.files(run) == {"out": b"result"}
 
 
 def test_the_next_worker_keeps_the_files_of_a_command_that_it_takes_over(project, tmp_path):
