@@ -287,7 +287,7 @@ class NodeIdentitySettings(Section):
     """
 
     namespaces: Names = ()
-    strict: bool = False
+    strict: bool = True
 
     def policy(self) -> NodeIdentityPolicy:
         """Return the restrictions that these settings describe."""

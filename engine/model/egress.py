@@ -109,7 +109,8 @@ class EgressPolicy(NamedTuple):
         if self.metadata_servers and _is_listed(self.metadata_servers, host, port, address):
             return (
                 f"{HostPort(host, port)} is a cloud metadata server, which the setting "
-                "dispatcher.node_identity.strict denies to every namespace"
+                "dispatcher.node_identity.strict denies to every namespace; use a connection "
+                "with node_identity: true"
             )
         if self.also is not None and (reason := self.also.refusal(host, port, address)):
             return reason

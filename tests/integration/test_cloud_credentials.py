@@ -115,9 +115,9 @@ def cloud(monkeypatch: pytest.MonkeyPatch) -> Iterator[MockCloud]:
 
 @pytest.fixture
 async def node(tmp_path: Path, cloud: MockCloud) -> AsyncIterator[Node]:
-    config = load_config(
-        None, {"dispatcher": {"node_identity": {"namespaces": ["default", "ops"]}}}
-    )
+    # One mock is both the metadata server and the target here, which `strict` would deny.
+    identity = {"namespaces": ["default", "ops"], "strict": False}
+    config = load_config(None, {"dispatcher": {"node_identity": identity}})
     async with open_api_node(tmp_path / "node", config, SystemClock()) as (api_node, client):
         instance = Node(api_node, client, cloud)
         yield instance
@@ -509,7 +509,7 @@ async def test_both_the_owner_and_the_user_of_a_connection_must_be_allowed(
     assert len(node.cloud.requests_to("/target")) == 1
 
 
-@pytest.mark.parametrize("namespaces", [[], ["default", "web"]])
+@pytest.mark.parametrize("namespaces", [["*"], ["default", "web"]])
 async def test_a_vault_cannot_lend_the_node_identity_to_other_namespaces(
     node: Node, namespaces: list[str]
 ) -> None:
@@ -544,8 +544,8 @@ async def test_saving_warns_if_the_namespace_may_not_use_the_node_identity(node:
 async def strict(
     tmp_path: Path, cloud: MockCloud, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[tuple[Node, MockCloud]]:
-    """A node with `strict`, and the mock that stands in for its metadata server."""
-    settings = {"node_identity": {"namespaces": ["default"], "strict": True}}
+    """A node with `strict`, as by default, and the mock that stands in for its metadata server."""
+    settings = {"node_identity": {"namespaces": ["default"]}}
     with mock_cloud() as metadata:
         monkeypatch.setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", f"{metadata.url}/container")
         config = load_config(None, {"dispatcher": settings})
@@ -593,9 +593,9 @@ async def test_strict_storage_must_request_the_node_identity(
 @pytest.mark.parametrize("setting", ["google_identity", "azure_identity"])
 def test_strict_refuses_the_settings_that_serve_every_namespace(setting: str) -> None:
     settings = {"http": {setting: "http://127.0.0.1:9"}}
-    assert not load_config(None, {"dispatcher": settings}).dispatcher.node_identity.strict
+    load_config(None, {"dispatcher": settings | {"node_identity": {"strict": False}}})
     with pytest.raises(ChronosError, match=f"remove dispatcher.http.{setting}"):
-        load_config(None, {"dispatcher": settings | {"node_identity": {"strict": True}}})
+        load_config(None, {"dispatcher": settings})
 
 
 # ---- renewal and errors -----------------------------------------------------------------------

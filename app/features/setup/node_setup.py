@@ -39,7 +39,6 @@ from app.features.setup.protocol import JoinResponse, SetupError, Token
 from app.node import datadir
 from app.node.keyring import Keyring, KeyringError
 from app.node.ports import check_ports
-from engine.model.credentials.node_identity import STRICT_SETTING
 from engine.raft.membership import (
     Membership,
     StoredMembership,
@@ -135,10 +134,8 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
     settings = options.current_settings()
     data_dir = options.load(settings).cluster.data_dir
     stored = read_membership(data_dir / "raft")
-    if NAME not in settings:
-        settings.setdefault(STRICT_SETTING, True)  # the nodes that join inherit it
-        if stored.membership.sealed_secret:
-            settings |= _former_secret(stored.membership, data_dir)
+    if NAME not in settings and stored.membership.sealed_secret:
+        settings |= _former_secret(stored.membership, data_dir)
     config = options.load({NAME: default_name} | _identity(stored) | settings)
     if config.cluster.raft.peers or stored.membership.addresses - {stored.address}:
         if settings.get(RAFT) == config.cluster.raft.address:

@@ -44,11 +44,6 @@ def test_generated_settings_are_private_and_the_lowest_layer(tmp_path):
     assert config.server.http.url().startswith("https:")
 
 
-def test_a_new_cluster_restricts_the_cloud_identity_on_every_node(tmp_path):
-    inherited, _ = inherited_settings(init(tmp_path))
-    assert inherited["dispatcher.node_identity.strict"] is True
-
-
 def test_damaged_settings_do_not_start_a_node_without_logins(tmp_path):
     init(tmp_path)
     (tmp_path / "setup/settings.json").write_text("{")
