@@ -18,7 +18,6 @@ from app.api.middleware.authenticate import is_open
 from app.api.problems import Refusal, invalid
 from app.formats.json_keys import reject_duplicate_keys
 from app.formats.text import NotUnicode, decode
-from app.writes.policies import add_warning
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.limits.limit import MIB, Limit
@@ -37,7 +36,6 @@ DEFAULT_CLIENT_TYPES: Final = frozenset(
 """Content types that clients such as `curl -d` send by default. They are treated as JSON."""
 _DUPLICATE_KEY_CHECK_MAX: Final = 1 << 20
 """Longer JSON is not checked for duplicate keys: it comes from programs, which do not write any."""
-_LONG_INTEGER: Final = re.compile(rb"[:,\[]\s*(-?\d{19,308})\s*(?=[,\]}])")
 _MANY_DIGITS: Final = re.compile(r"[0-9]{19}")
 _HINT: Final = "application/json or application/yaml"
 _BODY_LIMITS: Final[dict[Callable[..., Any], Limit]] = {}
@@ -198,11 +196,6 @@ def _is_json(kind: str, method: str) -> bool:
     return kind == MERGE_PATCH if method == "PATCH" else kind.endswith("+json")
 
 
-def warn_about_body(problem: Problem) -> None:
-    """Add a warning about the request's YAML to the response."""
-    add_warning("yaml", ("", ""), problem.field, str(problem))
-
-
 def _yaml(text: str) -> Any:
     from app.formats.document import parse  # most clients send only JSON
 
@@ -246,15 +239,6 @@ async def read_fields(request: Request, allowed: Sequence[str]) -> Document:
         if name not in allowed:
             raise invalid(name[:60], "is not a known field", one_of(name, [*allowed]))
     return body
-
-
-async def warn_about_long_integers(request: Request, kind: str, field: str) -> None:
-    """Add a warning to the response if parsing the JSON body has rounded an integer."""
-    from engine.model.events.event import loses_digits  # not needed at startup
-
-    if any(loses_digits(int(digits)) for digits in _LONG_INTEGER.findall(await body_of(request))):
-        message = "integers beyond 64 bits are rounded; send them as strings to keep their digits"
-        add_warning(kind, ("", ""), field, message)
 
 
 async def read_model[M: BaseModel](request: Request, model: type[M]) -> M:

@@ -245,7 +245,6 @@ def parse(
     allow_ambiguous: bool = False,
     field: str = "",
     text_fields: Collection[str] = (),
-    warn: Callable[[Problem], None] | None = None,
 ) -> list[Any]:
     r"""Parse a YAML or JSON text, and return its non-empty documents in order.
 
@@ -262,7 +261,6 @@ def parse(
             it for other systems' formats, which have their own rules.
         field: the name of the field, if the text is the value of a single field.
         text_fields: the YAML fields whose values stay as they are written; see `keep_as_text`.
-        warn: is never called.
 
     Raises:
         AmbiguousValuesError: YAML would retype values of a free-form field, or change a command.

@@ -50,8 +50,8 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
 
     The commit comes first, on its own. A file that is skipped, wholly or in part, has the reason in
     `ignored`. If it seems meant for Chronos, `hint` says how to correct it, and `names` has the
-    names of its skipped documents. An entry with a `warning` has no other content, and neither has
-    one with the `problem` of a catalogue's file that cannot be read.
+    names of its skipped documents. An entry with the `problem` of a catalogue's file that cannot be
+    read has no other content.
     """
 
     commit: str = ""
@@ -60,7 +60,6 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     ignored: str = ""
     hint: str = ""
     names: tuple[str, ...] = ()
-    warning: str = ""
     problem: Problem | None = None
     document: dict[str, Any] | None = None
     code: CodeFolder | None = None

@@ -178,9 +178,7 @@ def plan_sync(
 
     mistakes = []
     for entry in entries:
-        if entry.warning:
-            plan.warn(entry.warning)
-        elif entry.problem:
+        if entry.problem:
             plan.template_problems.append(entry.problem)
         elif entry.document and entry.document.get("kind") == TEMPLATE:
             _add_template(plan, entry, entry.document)

@@ -129,8 +129,7 @@ def _catalogue(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
 
 def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:
     mistakes, names = [], list[str]()
-    documents, warnings = _parse(decode(data, path), path)
-    yield from (RepositoryEntry(warning=str(warning)) for warning in warnings)
+    documents = _parse(decode(data, path), path)
     for index, document in enumerate(documents):
         skipped = reason_to_ignore(document, path)
         if skipped is None:
@@ -147,18 +146,17 @@ def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEnt
         yield RepositoryEntry(path=path, ignored=reason, hint=first.hint, names=tuple(names))
 
 
-def _parse(text: str, path: str) -> tuple[list[Any], list[Problem]]:
-    """Return a file's documents and warnings. Other programs' files may have ambiguous values."""
+def _parse(text: str, path: str) -> list[Any]:
+    """Return a file's documents. Other programs' files may have ambiguous values."""
     if path.endswith(PIPELINE_SUFFIX):
-        return pipeline_documents(text, Path(path), path), []
-    warnings: list[Problem] = []
+        return pipeline_documents(text, Path(path), path)
     try:
-        documents = flatten(parse(text, path, warn=warnings.append))
+        return flatten(parse(text, path))
     except AmbiguousValuesError:
         documents = flatten(parse(text, path, allow_ambiguous=True))
         if _any_applied(documents, path):
             raise
-    return documents, warnings if _any_applied(documents, path) else []
+        return documents
 
 
 def _any_applied(documents: list[Any], path: str) -> bool:

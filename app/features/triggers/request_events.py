@@ -13,8 +13,6 @@ from app.api.body import (
     content_type,
     read_json,
     text_of,
-    warn_about_body,
-    warn_about_long_integers,
 )
 from app.api.deps import node_services
 from app.features.triggers.writes import EventWrites
@@ -66,7 +64,6 @@ async def request_events(
             )
         )
     InvalidDocument.raise_if_any(problems)
-    await warn_about_long_integers(request, "event", "data")
     if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
         for event in events:
             event.setdefault(TRACEPARENT, caller)
@@ -76,12 +73,9 @@ async def request_events(
 async def _read_events(request: Request, headers: Mapping[str, str]) -> list[Event]:
     """Read the events from a request, before defaults and validation are applied."""
     kind, body = content_type(request), await body_of(request)
-    try:
-        events = cloud_events(headers, request.headers.get("content-type", ""), body)
-    except InvalidDocument:
-        if kind in (STRUCTURED, BATCH):
-            await read_json(request)  # reports a syntax error as all other routes do
-        raise
+    if kind in (STRUCTURED, BATCH):
+        await read_json(request)  # refuses invalid JSON and long integers as all other routes do
+    events = cloud_events(headers, request.headers.get("content-type", ""), body)
     if events is not None:
         return events
     value = await read_json(request)
@@ -89,7 +83,5 @@ async def _read_events(request: Request, headers: Mapping[str, str]) -> list[Eve
     if kind in YAML_TYPES and events == [{"data": value}]:
         from app.formats.document import parse  # most clients send only JSON
 
-        (events[0]["data"],) = parse(
-            text_of(request, body), "body", field="data", warn=warn_about_body
-        )
+        (events[0]["data"],) = parse(text_of(request, body), "body", field="data")
     return events

@@ -82,11 +82,8 @@ async def test_all_entrances_agree(client, seed, too_large):
             headers, body = encoded(sent, sent["id"], HTTP)
             headers |= {"Content-Type": sent["id"]} | (TOKEN if trigger == "hook" else {})
             response = await client.post(url, content=body, headers=headers)
-            is_refused = bool(too_large) and sent["id"] == JSON
-            assert ("64-bit" in response.text) == response.is_client_error == is_refused
-            warnings = response.headers.get("X-Chronos-Warnings", "")
-            assert ("are rounded" in warnings) == (bool(too_large) and not is_refused)
-        kinds = (BATCH, STRUCTURED) if too_large else (BATCH, STRUCTURED, JSON)
+            assert ("64-bit" in response.text) == response.is_client_error == bool(too_large)
+        kinds = () if too_large else (BATCH, STRUCTURED, JSON)
         assert await stored(client, trigger) == [rounded | {"id": kind} for kind in kinds]
 
 
