@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple
 
@@ -25,6 +25,7 @@ from engine.model.runs.working_folder import Commits
 
 SMALL_BYTES: Final = 1 << 20
 PACK_BYTES: Final = 32 << 20
+_VERSION_SEPARATOR: Final = "+"
 
 
 class Kind(StrEnum):
@@ -79,10 +80,44 @@ type Layer = dict[str, Entry]
 
 
 class Merged(NamedTuple):
-    """The result of some commits. `contested` are the new files that the last one leaves out."""
+    """The result of some commits.
+
+    Attributes:
+        contested: the versions of each new file that parallel steps of the last commit have
+            created under one name. `entries` lacks those paths.
+    """
 
     entries: Layer
-    contested: list[str]
+    contested: Mapping[str, Sequence[Entry]] = {}
+
+    def with_barriers(self) -> Layer:
+        """Return what later work gets, which cannot open a contested file."""
+        return self.entries | {path: barrier(path, found) for path, found in self.contested.items()}
+
+    def with_versions(self) -> Layer:
+        """Return what a user sees, in which a contested file is a folder of numbered versions."""
+        return self.entries | {
+            f"{path}/{number}": entry
+            for path, versions in self.contested.items()
+            for number, entry in enumerate(versions, 1)
+        }
+
+
+def barrier(path: str, versions: Sequence[Entry]) -> Entry:
+    """Return a link to itself, which takes the place of the versions of a contested file.
+
+    Without it, a glob would skip the file, and an append would start a new one.
+    """
+    return Entry(
+        kind=Kind.LINK,
+        target=path.rpartition("/")[2],
+        version=_VERSION_SEPARATOR.join(entry.version for entry in versions),
+        modified_ns=max(entry.modified_ns for entry in versions),
+    )
+
+
+def is_barrier(path: str, entry: Entry) -> bool:
+    return entry.kind is Kind.LINK and entry.target == path.rpartition("/")[2]
 
 
 def encode_layer(layer: Layer) -> bytes:
@@ -111,48 +146,45 @@ def merge(commits: Iterable[Iterable[Layer]]) -> Merged:
     """Apply the layers of each commit in turn.
 
     The state machine records no two changes of the same file's version. What remains are steps
-    that have each created a file of one name, such as `tmp.csv`. None of those is passed on.
-    Of a log, the last one is.
+    that have each created a file of one name, such as `tmp.csv`. The next commit starts without it.
     """
-    entries: Layer = {}
-    contested: set[str] = set()
+    versions: dict[str, dict[str, Entry]] = {}
     for layers in commits:
-        contested = set()
+        for path in [path for path, found in versions.items() if len(found) > 1]:
+            del versions[path]
         for layer in layers:
             for path, entry in layer.items():
-                if path not in contested and not _apply(entries, path, entry):
-                    contested.add(path)
-                    del entries[path]
-    return Merged(entries, sorted(contested))
+                _apply(versions.setdefault(path, {}), path, entry)
+    latest = {path: [*found.values()] for path, found in versions.items()}
+    return Merged(
+        entries={path: found[0] for path, found in latest.items() if len(found) == 1},
+        contested={path: found for path, found in latest.items() if len(found) > 1},
+    )
 
 
 async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) -> Merged:
     """Return the result of some commits, given a function that fetches a layer by its hash."""
     if not commits:
-        return Merged({}, [])
+        return Merged({})
     data = {digest: await read(digest) for layers in commits for digest in layers}
     decoded = ((decode_layer(data[digest]) for digest in layers) for layers in commits)
     return await asyncio.to_thread(merge, decoded)
 
 
-def _apply(entries: Layer, path: str, entry: Entry) -> bool:
-    """Apply one change, or return False if another step has put something else at its path."""
+def _apply(versions: dict[str, Entry], path: str, entry: Entry) -> None:
+    """Apply one change to the versions of its path that no other change has replaced."""
     if entry.upstream:  # the node has already compared it with the job's own
-        entries[path] = entry
-        return True
-    current = entries.get(path)
-    if entry.replaces == entry.version:  # a new time gives way to another step's real change
-        if current and current.version == entry.version:
-            entries[path] = entry
-        return True
-    is_unseen = current is not None and current.version not in (entry.replaces, entry.version)
-    if is_unseen and not is_log(path):
-        return False
-    if entry.kind is Kind.DELETED and not entry.code_digest:  # there is nothing left to hide
-        entries.pop(path, None)
+        versions.clear()
+    elif entry.replaces == entry.version:  # a new time gives way to another step's real change
+        if entry.version not in versions:
+            return
+    elif is_log(path):
+        versions.clear()
     else:
-        entries[path] = entry
-    return True
+        for replaced in entry.replaces.split(_VERSION_SEPARATOR):
+            versions.pop(replaced, None)
+    if entry.kind is not Kind.DELETED or entry.code_digest:  # it may have to hide the code's file
+        versions[entry.version] = entry
 
 
 def as_first_layer(entries: Mapping[str, Entry]) -> Layer:

@@ -82,7 +82,7 @@ class RunFolder:
         earlier = graph.seen_by(step)
         finished = (layer for layer in self.successes(earlier) if layer.ended_us <= started_us)
         layers = tuple(layer.changes.layer for layer in finished)
-        return (*self.base, layers) if layers else self.base
+        return (*self.base, layers) if layers else starting_from(self.base)
 
 
 @dataclass(slots=True)
@@ -144,3 +144,8 @@ class JobFolder:
         own = (layer for run in runs for layers in run.layers.values() for layer in layers)
         committed = {layer for commits in bases for layers in commits for layer in layers}
         return committed | {layer.changes.layer for layer in own}
+
+
+def starting_from(base: Commits) -> Commits:
+    """Return a new run's state. An empty commit frees the names that the last run has contested."""
+    return (*base, ()) if base and len(base[-1]) > 1 else base

@@ -38,7 +38,7 @@ _NO_RESULT: Final = "no run of it has succeeded for this period, or it was only 
 _LOST: Final = "a restore or retention has removed its run from the history"
 _WRONG: Final = "its period is marked as wrong"
 _MOVED: Final = "it was written before its job moved from another namespace"
-_OTHER_NAMESPACE: Final = "it ran in another namespace; make its job a dependency to get its files"
+_OTHER_NAMESPACE: Final = "its job is in another namespace, and must be a dependency to share it"
 
 
 class _Run(NamedTuple):
@@ -64,6 +64,8 @@ class UpstreamSearch:
         self.files: list[RunFile] = []
         self.absent: dict[str, str] = {}
         self.lost: dict[str, str] = {}
+        self._foreign: dict[str, RunFile] = {}
+        """A file of each folder whose step ran in another namespace."""
 
     def add_for(self, run: _Run, workflow: _Run | None, step: str) -> None:
         """Add the files of a run's dependencies, and for a step those of its workflow."""
@@ -75,6 +77,10 @@ class UpstreamSearch:
         if workflow and workflow.job.namespace == namespace:
             self._add_dependencies(workflow)
         self._add_dependencies(run)
+        delivered = {(found.namespace, found.file.name) for found in self.files}
+        for folder, found in self._foreign.items():
+            if (found.namespace, found.file.name) not in delivered:
+                self.lost[folder] = _OTHER_NAMESPACE
 
     def _add_dependencies(self, run: _Run) -> None:
         job, context = run.job, run.context
@@ -122,7 +128,7 @@ class UpstreamSearch:
                 withheld = StoredFile(name="*", size_bytes=0, problem=_MOVED)
                 self.files.append(found._replace(path=f"{folder}/*", file=withheld))
             else:
-                self.absent[folder] = _OTHER_NAMESPACE
+                self._foreign[folder] = found
 
 
 def upstream_files(

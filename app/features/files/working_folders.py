@@ -120,7 +120,7 @@ class WorkingFolders:
 
         def read() -> list[str]:
             with open_archive(self._store.path(code)) as archive:
-                return FolderStart(archive, Merged(deletions, []), job.name).deleted
+                return FolderStart(archive, Merged(deletions), job.name).deleted
 
         return await asyncio.to_thread(read)
 

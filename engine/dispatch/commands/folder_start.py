@@ -10,7 +10,7 @@ from engine.core.english import abridged_list
 from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import CodeArchive, Member
 from engine.files.folder_contents import folders_above, is_replaceable
-from engine.files.folder_layers import Entry, Kind, Layer, Merged
+from engine.files.folder_layers import Entry, Kind, Layer, Merged, is_barrier
 
 NAMES_SHOWN = 3
 
@@ -37,8 +37,7 @@ class FolderStart:
     def __init__(self, archive: CodeArchive, merged: Merged, job: str):
         self._job = job
         self._archive = archive
-        self._contested = merged.contested
-        self.entries = merged.entries
+        self.entries = merged.with_barriers()
         code_folders = {folder for path in archive.members for folder in folders_above(path)}
         self._superseded = [
             path
@@ -102,14 +101,6 @@ class FolderStart:
             digest.update(chunk)
         return digest.hexdigest()
 
-    def warnings(self) -> Iterator[str]:
-        """Yield the attempt's warnings about files that were not passed on to it."""
-        if names := abridged_list(self._contested, NAMES_SHOWN):
-            yield (
-                f"the working folder lacks {names}, because several parallel steps created a file "
-                "of that name; to pass it on, give each its own name, or set parallel: 1"
-            )
-
     def notices(self) -> Iterator[str]:
         """Yield the lines for the attempt's log."""
         if names := abridged_list(self._superseded, NAMES_SHOWN):
@@ -117,6 +108,12 @@ class FolderStart:
         if names := abridged_list(self.deleted, NAMES_SHOWN):
             restore = f"chronosctl job folder {shlex.quote(self._job)} FILE --clear"
             yield f"[earlier work has deleted {names} from the code; {restore} brings one back]"
+        contested = [path for path, entry in self.stored.items() if is_barrier(path, entry)]
+        if names := abridged_list(sorted(contested), NAMES_SHOWN):
+            yield (
+                f"[{names} cannot be opened, because parallel work created several files of that "
+                "name; to pass them on, give each its own name, or set parallel: 1]"
+            )
         lenders = {entry.upstream for entry in self.stored.values() if entry.upstream}
         if names := abridged_list(sorted(lenders), NAMES_SHOWN):
             yield f"[the working folder also has the files of {names}]"

@@ -163,7 +163,7 @@ class WorkingFolder:
         if not changed and expected == statuses.keys():  # most runs leave nothing
             return RecordedFolder(None, [])
         with open_archive(Path(baseline.archive)) as archive:
-            start = FolderStart(archive, Merged(baseline.entries, []), self._job)
+            start = FolderStart(archive, Merged(baseline.entries), self._job)
             recorder = FolderRecorder(start, secrets, save, is_shared=is_shared)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})

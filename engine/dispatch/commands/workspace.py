@@ -91,7 +91,6 @@ class Workspace:
         """The variables whose folders exist."""
         self._job_path: Path | None = None
         """Where the working folder is, if it may have been moved to its job's path."""
-        self._warnings: list[str] = []
         self.error = ""
         self.stack: Stack | None = None
 
@@ -211,7 +210,6 @@ class Workspace:
         section = self._area.section(job_paths.SECTION, self._account)
         parent = section / order.owner_in(Area.FOLDERS)
         self._job_path = job_paths.move_to_job_path(path, parent, self._account)
-        self._warnings = [*start.warnings()]
         for notice in start.notices():
             log.notice(notice)
 
@@ -242,8 +240,6 @@ class Workspace:
     async def with_files(self, ran: Ran, *, knows_secrets: bool) -> Ran:
         """Store what the command has left, and return its result with those files."""
         report = with_absent_upstream(ran.report, self._order.upstream or ())
-        if self._warnings:
-            report = report.with_warnings(*self._warnings)
         if self.error:
             report = report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
         if report is not ran.report:

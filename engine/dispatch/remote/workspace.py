@@ -36,6 +36,7 @@ from engine.dispatch.secrets.redactor import redact
 from engine.files.code_archive import lock_of, open_archive
 from engine.files.folder_layers import content_of, read_state
 from engine.files.store import Area
+from engine.logs.writer import LogWriter
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.runs.stack import Stack
 from engine.model.runs.working_folder import Commits, FolderChanges
@@ -63,11 +64,12 @@ class RemoteWorkspace:
         error: why the results could not be fetched.
     """
 
-    def __init__(self, request: Request, files: ClusterFiles | None, clock: Clock):
+    def __init__(self, request: Request, files: ClusterFiles | None, clock: Clock, log: LogWriter):
         if files is None:
             raise Refusal("this node does not store code and files", is_final=True)
         self._request, self._files, self._clock = request, files, clock
         self._order = order_of(request)
+        self._log, self._has_logged_start = log, False
         self._keeps_folder = files.keeps_folder(request)
         self._commits: Commits | None = None
         self._upstream: tuple[UpstreamFile, ...] | None = None
@@ -149,6 +151,10 @@ class RemoteWorkspace:
                 )
             paths = {each: await self._folder_content(each) for each in content_of(start.stored)}
             add_stored(upload, start, paths)
+        if not self._has_logged_start:  # the archive may be built several times
+            self._has_logged_start = True
+            for notice in start.notices():
+                self._log.notice(notice)
 
     def _fill(self, upload: Upload, code: Path | None, upstream: dict[str, FilePart]) -> None:
         for folder in (layout.UPSTREAM, layout.SCRATCH, f"{layout.RESULTS}/{layout.FILES}"):
@@ -219,7 +225,7 @@ class RemoteWorkspace:
             raise ConnectionError(str(error)) from None
         except (ChronosError, Refused) as error:
             raise Refusal(str(error)) from None
-        report = results.report.with_warnings(*start.warnings(), *warnings)
+        report = results.report.with_warnings(*warnings)
         return structs.replace(results, report=report, folder=changes, storage_error=folder.problem)
 
     async def _read(

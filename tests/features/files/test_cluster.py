@@ -218,6 +218,13 @@ def test_files_of_another_namespace_are_not_left_out_silently(project):
     project.succeed("mixed")
 
 
+def test_a_command_that_loses_an_output_fails_without_a_retry(project):
+    line = 'echo "ids=$(seq 3)" >> "$CHRONOS_OUTPUT"'
+    project.apply(job("lister", line, retry_policy={"max_attempts": 3}))
+    run = project.run("lister")
+    assert (run["status"], run["attempts"], "not name=value" in run["error"]) == ("failed", 1, True)
+
+
 def test_a_canary_tries_new_code(project):
     project.write({"word": "old"})
     project.apply(job("tried", "cat word", code="."))

@@ -163,7 +163,10 @@ def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(pro
     project.apply(workflow("apart-steps", "a>end", "b>end", **steps))
     for _ in range(2):
         project.succeed("apart-steps")
-    assert stored(project, "apart-steps", "seen").split() == ["README", "a", "b", "seen"]
+    assert stored(project, "apart-steps", "seen").split() == ["README", "a", "b", "seen", "tmp"]
+    assert sorted(stored(project, "apart-steps", f"tmp/{n}") for n in (1, 2)) == ["a\n", "b\n"]
+    project.apply(workflow("joined", "a>end", "b>end", **steps | {"end": "cat t*"}))
+    assert project.run("joined")["status"] == "failed"
 
     project.apply(workflow("clash", a="echo a >> README", b="echo b >> README"))
     assert "a parallel step changed README" in project.run("clash")["error"]

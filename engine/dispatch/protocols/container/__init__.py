@@ -90,7 +90,7 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
         from engine.dispatch.protocols.container.workspace_run import WorkspaceRun  # few jobs
         from engine.dispatch.remote.workspace import RemoteWorkspace
 
-        workspace = RemoteWorkspace(request, self._files(), self._clock)
+        workspace = RemoteWorkspace(request, self._files(), self._clock, log)
         return WorkspaceRun(client.engine, request, self._may_send, log, workspace)
 
     def is_shared(self, request: Request) -> bool:

@@ -54,5 +54,5 @@ class KubernetesDispatcher(RemoteDispatcher[Cluster]):
         from engine.dispatch.protocols.kubernetes.workspace_run import WorkspaceRun  # few jobs
         from engine.dispatch.remote.workspace import RemoteWorkspace
 
-        workspace = RemoteWorkspace(request, self._files(), self._clock)
+        workspace = RemoteWorkspace(request, self._files(), self._clock, log)
         return WorkspaceRun(client, request, self._may_send, log, workspace)
