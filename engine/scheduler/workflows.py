@@ -200,8 +200,8 @@ class _RunPlan:
                 self.outputs = run_outputs(self._view, self._progress)
         except Exception as error:
             report_item_failure("run", self.run, error)
-            warning = f"the outputs cannot be evaluated: {describe_error(error)}"
-            self.outputs = RunOutputs(report=NO_REPORT.with_warnings(warning))
+            reason = f"the outputs cannot be evaluated: {describe_error(error)}"
+            self.outputs = RunOutputs(report=NO_REPORT.with_lost_outputs(reason))
 
     def _is_slice_over(self) -> bool:
         """Return whether this run has used up its planning time; it always makes some progress."""

@@ -23,6 +23,7 @@ class LiveRules:
     def __init__(self, level: int):
         # Not released yet.
         self.hides_passwords_in_audit: Final = level >= 8
+        self.fails_workflows_with_lost_outputs: Final = level >= 8
         self.keeps_working_folders: Final = level >= 8
         self.follows_renames_in_texts: Final = level >= 8
         self.has_only_current_records: Final = level >= 8

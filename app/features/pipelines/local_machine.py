@@ -147,7 +147,8 @@ class _Attempt:
                 )
                 shutil.copyfile(self._scratch / file.digest, target)
         ending = f"signal {-status}" if status < 0 else f"exit status {status}"
-        error = ran.storage_error if status in command.success_codes else ending
+        loss = ran.storage_error or ran.report.lost_outputs
+        error = loss if status in command.success_codes else ending
         return LocalResult(error, output, ran.report, ran.folder)
 
 

@@ -29,6 +29,7 @@ from engine.core.errors import Problem
 from engine.dispatch.http.async_targets import TOKEN_HEADER
 from engine.model.expressions.expression import as_text
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.lost_outputs import checked_for_lost_outputs
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.state.messages.workers import AttemptOutput
 from engine.state.rules.pings import RUN_OUTPUT_MAX
@@ -69,6 +70,9 @@ async def complete_execution(request: Request, execution_id: str) -> Reply[Noted
         response=report.get("output", "")[-RUN_OUTPUT_MAX:],
         report=_attempt_report(report.get("outputs"), report.get("warnings")),
     )
+    result = checked_for_lost_outputs(result)
+    if result.outcome is not _OUTCOMES[status]:
+        status = "failed"
     reports = services.context.get(target_reports)
     if await reports.complete(result, report.get("output", ""), _token(request)):
         return _report_response(attempt, status)
@@ -146,10 +150,10 @@ async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -
 def _attempt_report(outputs: Any, warnings: Any) -> AttemptReport | UnsetType:
     """Return the outputs and warnings of a completion."""
     texts = [*filter(None, map(_text, warnings if isinstance(warnings, list) else [warnings]))]
+    report = NO_REPORT.with_warnings(*texts)
     if not isinstance(outputs, dict | None):
-        texts.append('outputs was ignored, because it is not an object such as {"rows": 12}')
-        outputs = None
-    report = NO_REPORT.with_warnings(*texts).with_values(
+        return report.with_lost_outputs('outputs is not an object such as {"rows": 12}')
+    report = report.with_values(
         (name, _text(value), f"the output {name[:70]!r}") for name, value in (outputs or {}).items()
     )
     return UNSET if report == NO_REPORT else report

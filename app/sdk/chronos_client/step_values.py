@@ -26,7 +26,9 @@ MANIFEST: Final = ".chronos/value.json"
 METRICS_MAX: Final = 50
 _SCALARS: Final = (type(None), bool, int, float, str)
 _COLLECTIONS: Final[dict[str, Callable[..., Any]]] = {"list": list, "tuple": tuple, "set": set}
-_METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_./@-]{0,63}")
+_METRIC_NAME: Final = re.compile(
+    r"(?!(?:duration_ms|cpu_ms|peak_memory_bytes)$)[A-Za-z_][A-Za-z0-9_./@-]{0,63}"
+)
 _CREDENTIAL_NAMES: Final = (
     r"(.*[_-])?((access|auth|bearer|oauth|refresh)[_-]?token|(api|secret)[_-]?key|authorization"
     r"|secret[_-]?access[_-]?key|client[_-]?secret|password|jwt)|x-.*-token"

@@ -14,6 +14,8 @@ from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE, AttemptReport
 
 READ_BYTES: Final = 2 * limits.OUTPUT_FILE.maximum
 """More than the limit, so that a secret at the limit is still whole when it is redacted."""
+NO_FILE: Final = "/dev/full"
+"""Stands in for a file that cannot be created, so that writing a value fails."""
 
 
 class OutputFile:
@@ -30,7 +32,6 @@ class OutputFile:
         self.own_path = path
         self._is_pipe = is_pipe
         self._received = b""
-        self._error = "could not be created"
         if is_pipe and descriptor is not None:
             asyncio.get_running_loop().add_reader(descriptor, self._read_pipe)
 
@@ -47,15 +48,15 @@ class OutputFile:
             file = cls(descriptor, path, is_pipe=is_pipe)
             if account.is_other_user:
                 os.fchown(descriptor, account.uid, account.gid)
-        except OSError as error:
+        except OSError:
             file.close()
-            file._error, file.own_path = f"could not be created: {error.strerror}", ""
+            file.own_path = ""
         return file
 
     @property
     def path(self) -> str:
-        """The path for the command, which is the null device if there is no file."""
-        return self.own_path or os.devnull
+        """The path for the command."""
+        return self.own_path or NO_FILE
 
     def _read_pipe(self) -> None:
         assert self.descriptor is not None
@@ -66,13 +67,13 @@ class OutputFile:
         """Return a report with the file's values, once the command has ended."""
         report = NO_REPORT
         if self.descriptor is None:
-            return report.with_warnings(f"the file {OUTPUT_VARIABLE} {self._error}")
+            return report
         if self._is_pipe:
             self._read_pipe()
         else:
             self._received = os.pread(self.descriptor, READ_BYTES, 0)
             if not os.fstat(self.descriptor).st_nlink and os.path.lexists(self.path):
-                report = report.with_warnings(
+                report = report.with_lost_outputs(
                     f"the file {OUTPUT_VARIABLE} was replaced; append to it"
                 )
         return with_output_file(report, self._received, secrets)

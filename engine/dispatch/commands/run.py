@@ -34,6 +34,10 @@ _GAP_NOTICE: Final = "[the worker was away here, and some output may be missing]
 _STEP_OUTPUT_LOST: Final = (
     "its worker was away, so the output that is read afterwards may be incomplete"
 )
+_VALUES_LOST: Final = (
+    f"the values in {OUTPUT_VARIABLE} are lost, because they could not be redacted while the "
+    "worker was away; repeat the run"
+)
 _METRICS_WARNING: Final = "its worker was away, so a metric may have missed a line of the output"
 
 
@@ -229,8 +233,7 @@ class _Attempt:
         for reader, data in zip(readers, saved.unread, strict=True):
             reader.data_received(data)
         if saved.values is None:
-            reason = "they could not be redacted while the worker was away"
-            report = NO_REPORT.with_warnings(f"the values in {OUTPUT_VARIABLE} are lost: {reason}")
+            report = NO_REPORT.with_lost_outputs(_VALUES_LOST)
         else:
             report = with_output_file(NO_REPORT, saved.values, ())
         knows_secrets = not saved.had_secrets

@@ -193,7 +193,9 @@ def result_of_run(
     if not (ran.hint or command.shell):
         ran = structs.replace(ran, hint=closed_pipe_hint(command.run, status, ran.output))
     error = error_of(ran, command.success_codes, order.timeout_us)
-    if storage_error := ran.storage_error or ran.report.withheld_text:
+    lost_outputs = ran.report.lost_outputs
+    ran = structs.replace(ran, report=structs.replace(ran.report, lost_outputs=""))
+    if storage_error := ran.storage_error or ran.report.withheld_text or lost_outputs:
         if error:
             ran = structs.replace(ran, report=ran.report.with_warnings(storage_error))
         else:  # a retry would repeat work that is known to be done

@@ -24,6 +24,7 @@ from engine.logs.store import LogId
 from engine.logs.writer import LogWriter
 from engine.model.jobs.job import Concurrency
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.lost_outputs import checked_for_lost_outputs
 from engine.model.runs.report import NO_REPORT
 
 CLEANUP_S: Final = 24 * 3600.0
@@ -162,7 +163,9 @@ async def _with_log(result: AttemptResult, reconciler: Reconciler, log: LogWrite
             stack = workspace.results.stack
             result = structs.replace(result, folder=workspace.results.folder or UNSET)
     report = await log.finish(report, finds_cause=is_in_log, stack=stack)
-    return result if report == NO_REPORT else structs.replace(result, report=report)
+    if report == NO_REPORT:
+        return result
+    return checked_for_lost_outputs(structs.replace(result, report=report))
 
 
 async def _run(reconciler: Reconciler, resources: AsyncExitStack) -> None:

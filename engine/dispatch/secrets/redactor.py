@@ -158,6 +158,7 @@ def redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptRep
         metrics={name: value for name, value in report.metrics.items() if name in unchanged},
         warnings=tuple(redact(text, secrets) for text in report.warnings),
         cause_line=redact(report.cause_line, secrets),
+        lost_outputs=redact(report.lost_outputs, secrets),
     ).as_redaction_of(report)
 
 

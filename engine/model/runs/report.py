@@ -65,6 +65,7 @@ class AttemptReport(Value, frozen=True, kw_only=True):
         metrics: the outputs that are numbers.
         cause_line: the block of the log that explains a failure, joined into one line.
         cause_line_number: the position of its main line in the log, from 1.
+        lost_outputs: why the outputs are incomplete. That fails an attempt which has succeeded.
     """
 
     outputs: dict[str, str] = field(default_factory=dict)
@@ -77,6 +78,7 @@ class AttemptReport(Value, frozen=True, kw_only=True):
     cause_line_number: int = 0
     files: tuple[StoredFile, ...] = ()
     redacted_outputs: tuple[str, ...] = ()
+    lost_outputs: str = ""
 
     def as_redaction_of(self, original: AttemptReport) -> AttemptReport:
         """Return a copy that notes which of its outputs differ from those before a redaction."""
@@ -105,19 +107,30 @@ class AttemptReport(Value, frozen=True, kw_only=True):
             texts[WARNINGS_MAX - 1 :] = ["further warnings were left out"]
         return structs.replace(self, warnings=tuple(texts))
 
-    def with_values(self, values: Iterable[tuple[str, str, str]]) -> AttemptReport:
-        """Return a copy with further outputs. One that cannot be accepted becomes a warning.
+    def with_lost_outputs(self, reason: str) -> AttemptReport:
+        """Return a copy whose outputs are incomplete. The first reason is kept."""
+        return structs.replace(self, lost_outputs=self.lost_outputs or reason)
+
+    def with_values(
+        self, values: Iterable[tuple[str, str, str]], *, are_metrics: bool = False
+    ) -> AttemptReport:
+        """Return a copy with further outputs. One that cannot be accepted is lost.
 
         Args:
             values: each value's name, its text, and where it comes from, such as "line 3".
+            are_metrics: whether they only describe the run, so that a loss is a warning.
         """
         outputs, metrics, warnings = dict(self.outputs), dict(self.metrics), []
+        lost = self.lost_outputs
         for written, text, source in values:
             name = written.removesuffix(TEXT_MARK)
             if name.lower() == WARNING:
                 warnings.append(text or f"{source} is a warning without text")
             elif problem := _problem(name, text, outputs):
-                warnings.append(f"{source} was ignored, because {problem}")
+                if are_metrics:
+                    warnings.append(f"{source} was ignored, because {problem}")
+                else:
+                    lost = lost or f"{source} cannot be stored, because {problem}"
             else:
                 outputs[name] = text
                 metrics.pop(name, None)
@@ -127,7 +140,8 @@ class AttemptReport(Value, frozen=True, kw_only=True):
                     metrics[name] = float(text)
                 elif problem := _number_problem(name, text):
                     warnings.append(f"{source} is no metric, because {problem}")
-        return structs.replace(self, outputs=outputs, metrics=metrics).with_warnings(*warnings)
+        report = structs.replace(self, outputs=outputs, metrics=metrics, lost_outputs=lost)
+        return report.with_warnings(*warnings)
 
     def with_metrics(self, values: Iterable[tuple[str, str]]) -> AttemptReport:
         """Return a copy with outputs that must be numbers, each given as its name and its text.
@@ -144,7 +158,7 @@ class AttemptReport(Value, frozen=True, kw_only=True):
                 numbers.append((name, text, source))
             else:
                 warnings.append(f"{source} was ignored, because {text[:60]!r} is not a number")
-        return self.with_warnings(*warnings).with_values(numbers)
+        return self.with_warnings(*warnings).with_values(numbers, are_metrics=True)
 
     def with_output_file(self, text: str) -> AttemptReport:
         r"""Return a copy with the `name=value` lines of a `CHRONOS_OUTPUT` file.
@@ -152,16 +166,16 @@ class AttemptReport(Value, frozen=True, kw_only=True):
         >>> report = AttemptReport().with_output_file("rows=12\ntable = orders\n\noops\n")
         >>> report.outputs, report.metrics
         ({'rows': '12', 'table': 'orders'}, {'rows': 12.0})
-        >>> report.warnings
-        ("line 4 of CHRONOS_OUTPUT ('oops') was ignored, because it is not name=value",)
+        >>> report.lost_outputs
+        "line 4 of CHRONOS_OUTPUT ('oops') is not name=value; write each value on one line"
         """
-        values, warnings = [], []
+        report, values = self, []
         if len(data := text.encode(errors="replace")) > limits.OUTPUT_FILE.maximum:
             # Any value that was read could have been replaced in the rest of the file.
             line_number = data.count(b"\n", 0, limits.OUTPUT_FILE.maximum) + 1
-            return self.with_warnings(
-                f"all of CHRONOS_OUTPUT was ignored, because at line {line_number} it "
-                f"{limits.OUTPUT_FILE.reason}; write each value once"
+            return self.with_lost_outputs(
+                f"at line {line_number}, CHRONOS_OUTPUT {limits.OUTPUT_FILE.reason}; write each "
+                "value once, and large ones to $CHRONOS_FILES"
             )
         for number, line in enumerate(text.replace("\x00", "\ufffd").split("\n"), 1):
             line = line.lstrip("\ufeff").strip()  # noqa: PLW2901  # only the clean line is needed
@@ -170,8 +184,9 @@ class AttemptReport(Value, frozen=True, kw_only=True):
             if equals:
                 values.append((name.strip(), value.strip(), source))
             elif line:
-                warnings.append(f"{source} was ignored, because it is not name=value")
-        return self.with_warnings(*warnings).with_values(values)
+                reason = f"{source} is not name=value; write each value on one line"
+                report = report.with_lost_outputs(reason)
+        return report.with_values(values)
 
 
 NO_REPORT: Final = AttemptReport()

@@ -19,6 +19,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.lost_outputs import checked_for_lost_outputs
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.model.runs.reason import Reason
 from engine.model.runs.report import AttemptReport
@@ -245,6 +246,8 @@ def _finish_run(
     )
     if outputs is not None:
         result = _with_outputs(result, outputs)
+        if state.rules.fails_workflows_with_lost_outputs:
+            result = checked_for_lost_outputs(result)
     # A step's server did not confirm that it has stopped, so the work may yet succeed.
     may_still_run = flow.unconfirmed and outcome is not AttemptOutcome.SUCCESS
     if may_still_run and _ends_in_doubt(state, execution):

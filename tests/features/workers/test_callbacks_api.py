@@ -125,14 +125,14 @@ async def test_invalid_accepted_settings_are_rejected(client: httpx.AsyncClient)
         assert (await client.post("/api/v1/jobs", json=job)).status_code == 400, accepted
 
 
-async def test_a_completion_has_outputs_and_a_bad_one_is_a_warning(api_node, client):
+async def test_a_completion_has_outputs_and_a_lost_one_fails_it(api_node, client):
     run, headers = await accepted_run(api_node, client, success_condition="metrics.rows == 3")
     path, outputs = f"/api/v1/executions/{run}", {"rows": 3, "ids": [1], "big": "x" * 70_000}
     report = {"outputs": outputs, "warnings": [f"got {headers[TOKEN_HEADER]}"]}
     await client.post(f"{path}/complete", json=report, headers=headers)
     api_node.history.written_upto(api_node.store.index)
     ended = (await client.get(path)).json()["data"]
-    assert (ended["status"], ended["metrics"]) == ("success", {"rows": 3})
+    assert (ended["status"], ended["metrics"]) == ("failed", {"rows": 3})
     assert ended["attempts_detail"][0]["outputs"] == {"rows": "3", "ids": "[1]"}
     assert ended["warnings"][0] == "got ***"
-    assert "'big' was ignored" in ended["warnings"][1]
+    assert "'big' cannot be stored" in ended["error"]

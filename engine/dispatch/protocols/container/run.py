@@ -171,7 +171,7 @@ class ContainerRun(RemoteWork):
         try:
             data = await self._engine.read_file(self.name, output_file(self.name), READ_BYTES)
         except Refused as refusal:
-            self.report = report.with_warnings(f"{OUTPUT_VARIABLE} could not be read: {refusal}")
+            self.report = report.with_lost_outputs(f"{OUTPUT_VARIABLE} cannot be read: {refusal}")
         else:
             self.report = with_output_file(report, data, self._secrets)
 

@@ -313,8 +313,8 @@ class KubernetesRun(RemoteWork):
         data = pod.values.encode(errors="replace") if pod else b""
         if len(data) >= TERMINATION_MESSAGE_BYTES:
             data = data.partition(b"\n")[2]
-            self.report = self.report.with_warnings(
-                "the first lines of CHRONOS_OUTPUT are missing: Kubernetes keeps only 4 KiB"
+            self.report = self.report.with_lost_outputs(
+                "Kubernetes keeps only 4 KiB of CHRONOS_OUTPUT; write less, or use the option run"
             )
         secrets = (*secrets_of(self.request), *self.request.sensitive)
         self.report = with_output_file(self.report, data, secrets)

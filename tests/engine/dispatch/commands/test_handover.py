@@ -202,7 +202,7 @@ async def test_a_late_worker_gets_the_result_but_not_the_output_of_a_command_wit
     await shim_has_exited(folder)
     ran, log = await finish(folder)
     assert (ran.exit_status, log) == (0, f"before\n{GAP}")
-    assert "CHRONOS_OUTPUT are lost" in ran.report.warnings[0]
+    assert "CHRONOS_OUTPUT are lost" in ran.report.lost_outputs
 
 
 @pytest.mark.parametrize("fields", [WITH_SECRET, {}])

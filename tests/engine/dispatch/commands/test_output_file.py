@@ -10,7 +10,7 @@ from msgspec import structs
 
 from engine.core import limits
 from engine.dispatch.commands.output_file import with_output_file
-from engine.model.runs.report import NO_REPORT, WARNINGS_MAX
+from engine.model.runs.report import NO_REPORT
 from tests.kit.commands import ALL, WatchedLog, order, run, run_line, run_sandboxed
 from tests.kit.programs import require_root
 
@@ -38,14 +38,14 @@ async def test_another_user_can_report_values():
 async def test_a_replaced_file_is_not_followed(tmp_path):
     (tmp_path / "other").write_text("rows=1")
     ran = await run_line(f'ln -sf {tmp_path}/other "$CHRONOS_OUTPUT"')
-    assert (ran.report.outputs, "was replaced" in ran.report.warnings[0]) == ({}, True)
+    assert (ran.report.outputs, "was replaced" in ran.report.lost_outputs) == ({}, True)
 
 
 async def test_secrets_are_kept_out_of_values_and_warnings():
     how = {"env": {"KEY": "${secret:key}"}, "secrets": {"default/key": "8812345678"}}
     ran = await run_line('printf "key=$KEY\\n$KEY" >> "$CHRONOS_OUTPUT"', **how)
     assert (ran.report.outputs, ran.report.metrics) == ({"key": "***"}, {})
-    assert "8812" not in ran.report.warnings[0]
+    assert "line 2 of CHRONOS_OUTPUT ('***')" in ran.report.lost_outputs
 
 
 async def test_peak_memory_and_cpu_time_are_measured():
@@ -67,11 +67,8 @@ async def test_a_command_inherits_no_ignored_signal():
 @pytest.mark.parametrize(
     ("line", "reason"),
     [
-        ("rows 12", "not name=value"),
         ("rows=NaN", "not finite"),
         ("rows=1e999", "not finite"),
-        ("my rows=1", "a name has"),
-        ("cpu_ms=1", "measures"),
         ("rows=1,200", "without commas"),
         ("rows=1200 orders.csv", "text after its number"),
         ("size=4.0K", "text after its number"),
@@ -96,6 +93,16 @@ def test_a_bad_line_is_named_and_spares_the_others(line, reason):
     assert report.metrics == {"a": 1, "b": 2}
 
 
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [("rows 12", "not name=value"), ("my rows=1", "a name has"), ("cpu_ms=1", "measures")],
+)
+def test_a_line_that_cannot_be_stored_makes_the_outputs_incomplete(line, reason):
+    report = NO_REPORT.with_output_file(f"a=1\n{line}\nb=2\n")
+    assert all(part in report.lost_outputs for part in ("line 2", line, reason))
+    assert (report.metrics, report.warnings) == ({"a": 1, "b": 2}, ())
+
+
 @pytest.mark.parametrize("text", ["varchar(255)", "[1200]", "(1, 2)", "$HOME", "none", "1.2.3"])
 def test_a_text_that_only_contains_digits_gets_no_warning(text):
     assert NO_REPORT.with_output_file(f"value={text}").warnings == ()
@@ -113,13 +120,12 @@ def test_a_file_from_windows_gives_the_same_values(encoding):
     assert (report.outputs, report.warnings) == ({"rows": "3", "city": "Köln"}, ())
 
 
-def test_values_beyond_the_limits_become_warnings():
+def test_values_beyond_the_limits_are_lost():
     report = NO_REPORT.with_output_file("".join(f"m{n}=1\n" for n in range(200)))
     assert len(report.metrics) == limits.REPORTED_VALUES.maximum
-    assert len(report.warnings) == WARNINGS_MAX
-    assert "line 101 " in report.warnings[0]
+    assert "line 101 " in report.lost_outputs
     counted = NO_REPORT.with_output_file("".join(f"last_id={n}\n" for n in range(10_000)))
-    assert (counted.outputs, "64 KiB" in counted.warnings[0]) == ({}, True)
+    assert (counted.outputs, "64 KiB" in counted.lost_outputs) == ({}, True)
 
 
 def test_a_hash_that_looks_like_a_huge_number_stays_an_output():
@@ -132,7 +138,7 @@ def test_no_line_is_lost_silently(seed):
     rng = random.Random(seed)
     line = b"x" + bytes(rng.choices(b"a1=.,e- \x00\xff", k=rng.randint(0, 12)))
     report = with_output_file(NO_REPORT, line, ())
-    assert report.outputs or report.warnings
+    assert report.outputs or report.lost_outputs
     assert report.metrics.keys() <= report.outputs.keys()
 
 
