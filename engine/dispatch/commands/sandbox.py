@@ -24,8 +24,9 @@ from engine.dispatch.commands.launch import (
     own_account,
 )
 from engine.dispatch.commands.order import CommandSettings, Order
+from engine.dispatch.commands.output_file import NO_FILE
 from engine.dispatch.commands.seccomp import seccomp_filter
-from engine.dispatch.commands.shells import interpreter_of, local_shell
+from engine.dispatch.commands.shells import interpreter_of, local_shell, script_of
 from engine.dispatch.commands.shim import FIRST_FILE
 from engine.dispatch.commands.work_area import SHARED_FOLDER
 from engine.model.targets.command import HOST_SYSTEM_PATHS, Command
@@ -90,13 +91,13 @@ def sandbox_launch(
         *("--unshare-user", "--disable-userns", "--unshare-ipc", "--unshare-pid", "--unshare-uts"),
         *("--unshare-cgroup-try", "--die-with-parent", "--cap-drop", "ALL"),
         *([] if command.network else ["--unshare-net"]),
-        *("--dev-bind" if output_file == os.devnull else "--bind", output_file, _OUTPUT_FILE),
+        *("--dev-bind" if output_file == NO_FILE else "--bind", output_file, _OUTPUT_FILE),
         *(option for mount in mounts for option in _bind_options(mount, command)),
         *_mount_options(command, settings),
         *("--chdir", command.directory or HOME),
         *(part for pair in environment.items() for part in ("--setenv", *pair)),
     ]
-    program, scripts = [*local_shell(command), "-c", command.script], []
+    program, scripts = [*local_shell(command), "-c", script_of(command)], []
     if interpreter := interpreter_of(command):
         program, scripts = [*interpreter, _SCRIPT], [anonymous_file(command.script.encode())]
         options = ["--perms", "0500", "--file", _SCRIPT_FD, _SCRIPT, *options]

@@ -10,6 +10,7 @@ from functools import cache
 from subprocess import DEVNULL
 from typing import Final
 
+from engine.dispatch.commands.hidden_failures import with_hidden_failures_exposed
 from engine.model.targets.shell_command import BASH_OPTIONS, POSIX_SHELL, Line
 
 _BASH_PATHS: Final = ("/bin/bash", "/usr/bin/bash", "/usr/local/bin/bash")
@@ -17,11 +18,15 @@ _BASH_PATHS: Final = ("/bin/bash", "/usr/bin/bash", "/usr/local/bin/bash")
 _STRICT_BASH: Final = ("--norc", *BASH_OPTIONS)
 _STRICT_SUBSTITUTIONS: Final = ("-O", "inherit_errexit")
 """Applies `-e` within `$(...)`. Bash before 4.4, as on macOS, refuses the option."""
+_PIPEFAIL: Final = ("-o", "pipefail")
+"""BusyBox has this option, but dash only since 0.5.13."""
 _FIND_STRICT_SHELL: Final = (
     f"for bash in {' '.join(_BASH_PATHS)}; do [ -x $bash ] || continue; "
     f"$bash --norc {' '.join(_STRICT_SUBSTITUTIONS)} -c : </dev/null 2>/dev/null && "
     f'set -- {" ".join(_STRICT_SUBSTITUTIONS)} "$@"; '
-    f'exec $bash {" ".join(_STRICT_BASH)} "$@"; done; exec {POSIX_SHELL} -e "$@"'
+    f'exec $bash {" ".join(_STRICT_BASH)} "$@"; done; '
+    f"{POSIX_SHELL} {' '.join(_PIPEFAIL)} -c : </dev/null 2>/dev/null && "
+    f'set -- {" ".join(_PIPEFAIL)} "$@"; exec {POSIX_SHELL} -e "$@"'
 )
 _SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
 """Matches a shebang line: an interpreter and, as on Linux, at most one argument."""
@@ -41,6 +46,13 @@ def interpreter_of(command: Line) -> list[str]:
     return line.split() if _SEVERAL_WORDS.match(line) else words
 
 
+def script_of(command: Line) -> str:
+    """Return the text that a command's shell runs. Only the default shell is made stricter."""
+    if command.shell or interpreter_of(command):
+        return command.script
+    return with_hidden_failures_exposed(command.script)
+
+
 def local_shell(command: Line) -> list[str]:
     """Return the shell and its options for a command on this machine."""
     return [command.shell] if command.shell else [*_strict_shell()]
@@ -50,10 +62,14 @@ def local_shell(command: Line) -> list[str]:
 def _strict_shell() -> tuple[str, ...]:
     bash = next((path for path in _BASH_PATHS if os.access(path, os.X_OK)), None)
     if bash is None:
-        return POSIX_SHELL, "-e"
-    probe = [bash, "--norc", *_STRICT_SUBSTITUTIONS, "-c", ":"]
-    is_recent = not subprocess.call(probe, stdin=DEVNULL, stderr=DEVNULL, env={})  # fixed
-    return bash, *_STRICT_BASH, *(_STRICT_SUBSTITUTIONS if is_recent else ())
+        return POSIX_SHELL, "-e", *_if_accepted([POSIX_SHELL], _PIPEFAIL)
+    return bash, *_STRICT_BASH, *_if_accepted([bash, "--norc"], _STRICT_SUBSTITUTIONS)
+
+
+def _if_accepted(shell: list[str], options: tuple[str, ...]) -> tuple[str, ...]:
+    """Return some options if a shell of this machine has them, and otherwise none."""
+    probe = [*shell, *options, "-c", ":"]
+    return () if subprocess.call(probe, stdin=DEVNULL, stderr=DEVNULL, env={}) else options
 
 
 def remote_shell(command: Line) -> list[str]:

@@ -13,8 +13,8 @@ from typing import Final
 
 from engine.core.durations import parse_duration
 from engine.dispatch.commands.order import DEFAULT_VARIABLES
-from engine.dispatch.commands.output_file import READ_BYTES
-from engine.dispatch.commands.shells import interpreter_of, remote_shell
+from engine.dispatch.commands.output_file import NO_FILE, READ_BYTES
+from engine.dispatch.commands.shells import interpreter_of, remote_shell, script_of
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.shell_command import Line
 
@@ -90,7 +90,7 @@ _SAVE: Final = (
 """Shell code that saves a script to the private file `$3` for its shebang interpreter."""
 _CREATE_OUTPUT: Final = (
     'chronos_output=$(PATH="$PATH:/usr/bin:/bin" mktemp 2>/dev/null); '
-    f'export {OUTPUT_VARIABLE}="${{chronos_output:-/dev/null}}"'
+    f'export {OUTPUT_VARIABLE}="${{chronos_output:-{NO_FILE}}}"'
 )
 _SEND_TRAILER: Final = (
     'set -- "$?" "$2" "$3"; PATH="$PATH:/usr/bin:/bin"; '
@@ -134,7 +134,7 @@ def build_ssh_script(
         _CREATE_OUTPUT,
         f"export {exported}",
         f"chronos_grace={parse_duration(command.grace_period) / 1e6:g}",
-        f"set -- {_quoted(command.script)} {_quoted(command.input)}",
+        f"set -- {_quoted(script_of(command))} {_quoted(command.input)}",
         *([_SAVE] if interpreter else []),
         f"{_WATCH} {_PIPE_INPUT if command.input else ''}{run}",
         _SEND_TRAILER.format(marker=_quoted(marker), size=READ_BYTES),
