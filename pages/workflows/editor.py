@@ -122,7 +122,7 @@ def _resume_bar(console: Console, writing: Draft, stored: types.Workflow, run: s
     resumed = console.carry_out(
         f"restart_{run}_{writing.version}",
         lambda key: console.client.workflows.restart_run(
-            stored["id"], run, {"repeat_changed": True}, idempotency_key=key
+            stored["id"], run, {}, idempotency_key=key
         ),
     )
     if resumed is not None:

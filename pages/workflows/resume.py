@@ -34,7 +34,7 @@ def resume_button(console: Console, workflow: types.Workflow, run: types.Workflo
         st.markdown(f"The new run uses the current version of the workflow, **version {version}**.")
         show_missing_prerequisites(console, workflow, is_folded=True)
         inputs = changed_inputs(workflow, key=identity, earlier=run["inputs"])
-        request: types.Restart = {"inputs": inputs, "repeat_changed": True}
+        request: types.Restart = {"inputs": inputs}
         risks = _preview(console, run, request)
         consent_key = subject_key("force_resume", identity, risks)
         may_repeat = risks is None or bool(risks)

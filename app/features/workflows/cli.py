@@ -230,7 +230,6 @@ def resume(
             "from": steps or [],
             "inputs": values,
             "force": force,
-            "repeat_changed": True,
             "reuse": reuse or [],
         }
         if dry_run:

@@ -59,7 +59,6 @@ class ResumeOptions:
 
     Attributes:
         restart_from: the steps to repeat, with those after them.
-        repeats_changed: whether steps whose definitions or values have changed are repeated.
         reuse: the steps to reuse although their definitions or values have changed.
         inputs: the inputs that replace those of the finished run.
         marks: the steps that the user now marks as done or skipped.
@@ -67,7 +66,6 @@ class ResumeOptions:
     """
 
     restart_from: Collection[str] = ()
-    repeats_changed: bool = True
     reuse: Collection[str] = ()
     inputs: Mapping[str, Any] = field(default_factory=dict)
     marks: Mapping[str, StepMark] = field(default_factory=dict)
@@ -81,7 +79,6 @@ class ResumePlan(NamedTuple):
         checkpoint: the work that the new run reuses.
         steps: what happens to each step, and why.
         risks: the work that could be done twice. If there is any, the user must consent.
-        warnings: the steps that are reused although they have changed.
         inputs: the inputs that the new run overrides. UNSET stands for the default.
         outdated: the successful steps that run again, because the working folder has moved on.
     """
@@ -89,7 +86,6 @@ class ResumePlan(NamedTuple):
     checkpoint: Checkpoint
     steps: list[ResumeStep]
     risks: list[str]
-    warnings: list[str]
     inputs: Mapping[str, Any] = {}
     outdated: Collection[str] = ()
 
@@ -203,14 +199,13 @@ class ResumePlanner:
         repaired, risks = self._add_later_runs(job, past)
         marked = {*work.marks, *repaired}
         values = ResumeValues(self._view, job, past, context)
-        sub_runs, sub_risks, warnings = self._plan_sub_runs(job, past, values, options)
+        sub_runs, sub_risks = self._plan_sub_runs(job, past, values, options)
         changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks])
         changes.add_missing_files(self._steps_without_files(past))
-        relisted = changes.relisted if options.repeats_changed else []
         repeats_of = partial(
             steps_to_repeat,
             graph,
-            work.failed(graph) + relisted,
+            work.failed(graph) + changes.relisted,
             {*filter(work.had_effect, graph.nodes)},
             partial=partly_done(sub_runs),
             requested=options.restart_from,
@@ -218,12 +213,9 @@ class ResumePlanner:
             outdated=outdated_steps(graph, past.steps, past.start.steps).difference(work.marks),
         )
         repeats = changes.propagate(repeats_of, unsuccessful)
-        if not options.repeats_changed:
-            repeats = changes.decisions_only(repeats_of)
-            warnings += changes.reuse_warnings(repeats)
         # A new mark stands, but a cleanup must follow the setup that is now repeated.
         standing = [node for node in marks if not graph.nodes[node].undoes]
-        done = past.checkpoint(graph, sub_runs, relisted)
+        done = past.checkpoint(graph, sub_runs, changes.relisted)
         checkpoint = done.without(graph, repeats.steps.difference(standing))
         checkpoint.marks.update(marks)
 
@@ -234,7 +226,7 @@ class ResumePlanner:
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
         steps = preview_steps(graph, checkpoint, reasons)
-        return ResumePlan(checkpoint, steps, risks, warnings, outdated=sorted(changes.outdated))
+        return ResumePlan(checkpoint, steps, risks, outdated=sorted(changes.outdated))
 
     def _steps_without_files(self, past: PastRun) -> set[str]:
         """Return the successful steps with a file that could not be stored, or has been lost."""
@@ -263,11 +255,10 @@ class ResumePlanner:
 
     def _plan_sub_runs(
         self, workflow: Job, past: PastRun, values: ResumeValues, options: ResumeOptions
-    ) -> tuple[dict[str, dict[str, Checkpoint]], list[str], list[str]]:
-        """Return where sub-workflows continue, by step and entry key, with risks and warnings."""
+    ) -> tuple[dict[str, dict[str, Checkpoint]], list[str]]:
+        """Return where sub-workflows continue, by step and entry key, and the risks."""
         graph, sub_runs, risks = graph_of(workflow), dict[str, dict[str, Checkpoint]](), []
-        restarted, warnings = graph.with_descendants(options.restart_from), []
-        inherited = ResumeOptions(repeats_changed=options.repeats_changed)
+        restarted = graph.with_descendants(options.restart_from)
         for node in graph.nodes:
             job = self._view.job(name) if (name := job_run_by(workflow.spec, node)) else None
             if job is None or not job.spec.is_workflow or not (runs := past.sub_runs(node)):
@@ -285,11 +276,10 @@ class ResumePlanner:
                 context = inner.context
                 if key in entries:
                     context = values.sub_context(node, entries[key], context)
-                plan = self._plan(job, inner, context, inherited)
+                plan = self._plan(job, inner, context, ResumeOptions())
                 sub_runs.setdefault(node, {})[key] = plan.checkpoint
                 risks += plan.risks
-                warnings += plan.warnings
-        return sub_runs, risks, warnings
+        return sub_runs, risks
 
     def _latest_resume(self, job: Job, run: ExecutionId) -> tuple[Mapping[str, Any] | None, str]:
         """Follow a run's resumes. Return the last finished run, and the ID of an open one or ""."""

@@ -28,7 +28,6 @@ from app.features.workflows.lookup import (
 from app.features.workflows.resume import ResumeOptions, ResumePlan
 from app.features.workflows.schemas import Restart, ResumePreview, StepDone, StepSkip, WorkflowRun
 from app.node.sensitive_requests import marked_output
-from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import Problem
@@ -61,8 +60,7 @@ async def restart_workflow_run(
     """Resume a finished workflow run as a new run of the workflow's current version.
 
     Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
-    undone, are listed in `from`, or follow a step that is repeated. Set `repeat_changed` to also
-    repeat those that would be given other values.
+    undone, have changed, are listed in `from`, or follow a step that is repeated.
     Resuming the same run a second time requires `force`.
     """
     services, job = services_of(request), find_workflow(request, ref)
@@ -89,11 +87,10 @@ async def preview_resume(request: Request, ref: str, run: str) -> Reply[ResumePr
 
 async def _read_resume(request: Request, job: Job) -> tuple[ResumeOptions, bool]:
     """Return the options of a requested resume, and whether it is forced."""
-    body = await read_fields(request, ("from", "repeat_changed", "reuse", "inputs", "force"))
+    body = await read_fields(request, ("from", "reuse", "inputs", "force"))
     options = ResumeOptions(
         inputs=inputs_of(body),
         restart_from=_step_names(body, "from", job),
-        repeats_changed=_flag(body, "repeat_changed"),
         reuse=_step_names(body, "reuse", job),
     )
     return options, _flag(body, "force")
@@ -140,10 +137,6 @@ async def _resume(
             hint = "set force (--force in chronosctl) to resume it anyway"
             problems = tuple(Problem("force", risk, hint) for risk in reversed(plan.risks))
             raise Refused("CONFLICT", message, problems)
-    if plan.warnings:
-        first, *others = dict.fromkeys(plan.warnings)
-        message = f"{first} (and {len(others)} more)" if others else first
-        add_warning("job", (job.namespace, job.name), "repeat_changed", message)
     fresh = await services.gate.executions.restart(
         plan.checkpoint,
         overrides=plan.inputs,
@@ -211,6 +204,6 @@ async def _mark_step(
     elif state.get("note") != mark.note:  # otherwise the request is repeated after the run's end
         if state["status"] in ("success", "reused"):
             raise Refused("CONFLICT", f"step {node} is already done")
-        options = ResumeOptions(marks={node: mark}, repeats_changed=False)
+        options = ResumeOptions(marks={node: mark})
         run = await _resume(request, job, run, key, options, force=force)
     return answer(await run_document(services, job, run))

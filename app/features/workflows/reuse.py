@@ -93,35 +93,6 @@ class StepChanges:
                 return repeats
             self.reasons |= {name: found[name] for name in added}
 
-    def decisions_only(self, repeats_of: Callable[..., Repeats]) -> Repeats:
-        """Return what is repeated if changed steps are reused.
-
-        Decisions on a changed input are still made again, and what follows them is repeated.
-        """
-        earlier, now, nodes = self._values.earlier, self._values.now, self._graph.nodes
-        affected = set[str]()
-        inputs = [("inputs", name) for name in earlier.values["inputs"]]
-        if changed_value(inputs, earlier.values, now.values):
-            affected = {*self.relisted} | {
-                name
-                for name in nodes
-                if changed_value(self._paths[name], earlier.values, now.values)
-            }
-            affected |= self._readers_of(affected, nodes)
-        decisions = [name for name in affected if nodes[name].type in ("condition", "approval")]
-        repeats = repeats_of(changed=[*decisions, *self.outdated])
-        return repeats._replace(steps=repeats.steps | computed_steps(self._graph, affected))
-
-    def reuse_warnings(self, repeats: Repeats) -> list[str]:
-        """Return a warning for each finished step that is not repeated despite a change."""
-        reasons = self.reasons | dict.fromkeys(self.relisted, "its list has changed")
-        return [
-            f"step {name} is reused, but chronosctl workflow resume would repeat it, "
-            f"because {reasons[name]}"
-            for name in self._done
-            if name in reasons and name not in repeats.steps
-        ]
-
     def _run_id_readers(self, repeats: Repeats) -> dict[str, str]:
         """Return the finished steps that would disagree with the new run about `run.id`."""
         ids = self._values.now.values, self._values.with_new_id

@@ -87,9 +87,6 @@ class Restart(ApiModel):
 
     from_: list[str] = Field([], alias="from")
     """The steps to resume from. Defaults to the steps that failed."""
-    repeat_changed: bool = False
-    """Repeat the successful steps whose definitions or values have changed. Otherwise, they are
-    reused with a warning, and only conditions and approvals are decided again."""
     reuse: list[str] = Field([])
     """Steps to reuse although their definitions or values have changed."""
     inputs: dict[str, Any] = Field({})

@@ -71,7 +71,7 @@ async def test_a_failed_workflow_is_restarted_and_approved(
         client.post(f"{runs_path}/{run['id']}/restart", json={"inputs": {"day": "Tue"}}), 202
     )
     leader.finish()
-    assert leader.called == ["load", "load"]
+    assert leader.called == ["extract", "load", "load"]
     waits = await response_data(client.get(f"{runs_path}/{restarted['id']}"))
     assert waits["replay_of"] == run["id"]
     assert waits["node_states"]["sign"]["status"] == "waiting"

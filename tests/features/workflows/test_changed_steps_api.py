@@ -14,14 +14,9 @@ EDGES = ["extract -> build", "build -> check"]
 DAY_AND_PATH = {"day": "1", "path": "raw${{ inputs.day }}", "file": "${{ inputs.path }}.csv"}
 
 
-class ChangedWorkflows(Workflows):
-    async def resume(self, run, **options):
-        return await super().resume(run, repeat_changed=True, **options)
-
-
 @pytest.fixture
 def workflows(api_node, client):
-    return ChangedWorkflows(api_node, client)
+    return Workflows(api_node, client)
 
 
 async def edit(client, **patch):
@@ -29,7 +24,6 @@ async def edit(client, **patch):
 
 
 async def preview(client, run, **body):
-    body["repeat_changed"] = True
     return await response_data(client.post(f"{PATH}/runs/{run['id']}/resume-preview", json=body))
 
 
@@ -91,7 +85,7 @@ async def test_a_renamed_or_edited_payment_needs_consent(workflows, client, patc
     await edit(client, **patch)
     (risk,) = (await preview(client, run))["risks"]
     assert "step pay is at_most_once" in risk
-    assert risk in await workflows.rejection(run, repeat_changed=True)
+    assert risk in await workflows.rejection(run)
     await workflows.resume(run, force=True)
     assert workflows.called == ["pay2", "mail"]
 
@@ -197,21 +191,12 @@ def test_a_script_that_does_not_get_the_workflows_timeout_produces_a_warning(ste
     assert [problem.field for problem in workflow_warnings(spec)] == ["nodes.a.timeout"] * is_warned
 
 
-async def test_without_repeat_changed_an_edited_step_is_reused_with_a_warning(workflows, client):
+async def test_an_edited_step_is_repeated_when_another_is_marked(workflows, client):
     await workflows.create(CHAIN, *EDGES)
-    run = await workflows.start(broken=["check"])
-    await edit(client, nodes={"build": call("rebuild")})
+    run = await workflows.start(broken=["build"])
+    await edit(client, nodes={"extract": call("extract-anew")})
     workflows.broken, workflows.called = set(), []
-    response = await client.post(f"{PATH}/runs/{run['id']}/restart")
+    path = f"{PATH}/runs/{run['id']}/nodes/build/skip"
+    await response_data(client.post(path, json={"note": "not needed"}))
     workflows.finish()
-    assert workflows.called == ["check"]
-    assert "step build is reused, but" in response.headers["X-Chronos-Warnings"]
-
-
-async def test_without_repeat_changed_an_inserted_step_repeats_no_other(workflows, client):
-    await workflows.create(CHAIN, *EDGES)
-    run = await workflows.start(broken=["check"])
-    edges = ["extract -> dedupe", "dedupe -> build", "build -> check"]
-    await edit(client, nodes={"dedupe": call("dedupe")}, edges=edges)
-    await workflows.start(f"runs/{run['id']}/restart")
-    assert workflows.called == ["dedupe", "check"]
+    assert workflows.called == ["extract-anew", "check"]

@@ -213,8 +213,6 @@ def test_a_resumed_step_finds_the_files_of_an_earlier_step(node, tmp_path, name,
     path, run = start(node, f"staging-{extract}", nodes, ["extract -> load"])
     assert final_steps(node, path, run)["load"]["status"] == "failed"
     (tmp_path / "up").touch()
-    resumed = node.request("POST", f"{path}/runs/{run}/restart", json={"repeat_changed": True})[
-        "id"
-    ]
+    resumed = node.request("POST", f"{path}/runs/{run}/restart")["id"]
     assert final_steps(node, path, resumed)["extract"]["status"] == extract
     assert (tmp_path / "loaded").read_text() == "orders.csv\n"
