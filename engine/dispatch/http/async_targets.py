@@ -56,6 +56,14 @@ class Verdict(NamedTuple):
     is_ambiguous: bool = False
 
 
+_PAGE_VERDICT: Final = Verdict(
+    AttemptOutcome.FAILED,
+    "the response is an HTML page, as for a login or during maintenance, so the outcome is "
+    "unknown; check the work at the target, and have it end with JSON or a 303 redirect",
+    is_ambiguous=True,
+)
+
+
 class Callback(NamedTuple):
     """The URL to which a target reports an attempt's result, and the token to send with it."""
 
@@ -151,8 +159,12 @@ def interpret_async_response(
     if status == ACCEPTED or (lease is None and is_success and notes.operation):
         url = notes.operation or notes.location
         return _still_running(request, notes, now_us, url, expects_state=bool(notes.operation))
+    from engine.dispatch.http.operation_status import OperationState, operation_state
+
+    state, state_name = operation_state(body, notes)
+    is_page = state is OperationState.PAGE and status not in RESULT_CODES
     if lease is None:
-        return Verdict(*ended)
+        return _PAGE_VERDICT if is_success and is_page else Verdict(*ended)
     if not is_success and status not in SEE_OTHER:
         if is_lasting:
             return Verdict(
@@ -162,9 +174,8 @@ def interpret_async_response(
             )
         # The work may go on although its status is not available.
         return _still_running(request, notes, now_us, notes.location, is_heard=False)
-    from engine.dispatch.http.operation_status import OperationState, operation_state
-
-    state, state_name = operation_state(body, notes)
+    if is_page:
+        return _PAGE_VERDICT
     if state is OperationState.RUNNING:  # a `Location` here is that of the future result
         return _still_running(request, notes, now_us, notes.operation, expects_state=True)
     if state is OperationState.FAILED:

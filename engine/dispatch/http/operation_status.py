@@ -30,6 +30,8 @@ FAILURE_WORDS: Final = frozenset(
     }
 )
 WORD_MAX: Final = 100
+_PAGE: Final = re.compile(r"<(?:!doctype html|html|head|body)[\s>]", re.IGNORECASE)
+_PAGE_START_CHARS: Final = 1_024
 _SEPARATORS: Final = re.compile(r"[\s_-]")
 
 
@@ -41,6 +43,8 @@ class OperationState(Enum):
     FAILED = auto()
     UNREADABLE = auto()
     ABSENT = auto()
+    PAGE = auto()
+    """An HTML page, as for a login or during maintenance."""
 
 
 def operation_state(body: bytes, notes: ResponseMetadata) -> tuple[OperationState, str]:
@@ -49,6 +53,8 @@ def operation_state(body: bytes, notes: ResponseMetadata) -> tuple[OperationStat
     if plain is None:
         return OperationState.UNREADABLE, ""
     text = decode_body(plain, notes.charset)
+    if _PAGE.search(text, 0, _PAGE_START_CHARS) and text.lstrip().startswith("<"):
+        return OperationState.PAGE, ""
     if not text.lstrip().startswith("{"):
         return OperationState.ABSENT, ""
     try:

@@ -165,7 +165,7 @@ def test_the_location_of_a_result_is_not_mistaken_for_a_status_url() -> None:
     )
 
 
-@pytest.mark.parametrize("body", [b"<html>Maintenance</html>", b'{"rows": 7}', b"[1]", b""])
+@pytest.mark.parametrize("body", [b"<rows>7</rows>", b'{"rows": 7}', b"[1]", b""])
 def test_a_response_without_a_state_is_the_result_only_if_the_url_reports_no_states(body):
     def poll(lease, *response, **headers):
         return interpret(async_request(lease, **_status()), *response, **headers)
@@ -183,6 +183,15 @@ def test_a_response_without_a_state_is_the_result_only_if_the_url_reports_no_sta
             assert outcome is FAILED
             assert "has no state" in error
     assert poll(pending, 302, body, Location="/result") == (GOOD, "", UNSET)
+
+
+@pytest.mark.parametrize("page", [b"<html>Maintenance</html>", b"\n<!DOCTYPE html>\n<title>Log in"])
+def test_an_html_page_is_never_the_result(page):
+    polling = async_request(Lease(status_url="sealed"), **_status())
+    for request, status in ((async_request(), 200), (polling, 200), (polling, 302)):
+        outcome, error, _ = interpret(request, status, page)
+        assert (outcome, "HTML page" in error) == (FAILED, True)
+    assert interpret(polling, 303, page, Location="/result") == (GOOD, "", UNSET)
 
 
 def _status() -> dict[str, Any]:
