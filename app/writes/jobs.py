@@ -31,7 +31,9 @@ from app.writes.renames import (
 from app.writes.secret_holders import holders_after, written_credentials
 from app.writes.secrets_in_values import check_secrets_in_values
 from app.writes.selectors import scoped_job
+from app.writes.step_guarantees import check_step_guarantees
 from app.writes.timed_edits import TimedEdits
+from app.writes.visible_secrets import check_visible_secrets
 from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
@@ -249,6 +251,8 @@ class Jobs:
         spec, enabled = self._parser.parse(document, job)
         if shared is None:
             check_command_passwords(spec, job)
+            check_visible_secrets(spec, job)
+            check_step_guarantees(self._view, spec, job, {})
             check_early_readers(spec, job)
             check_secrets_in_values(spec)
         spec = resolved_follower(self._view, spec, document, job)
@@ -508,7 +512,10 @@ class Jobs:
                     check_id_is_unused(self._view, document)
                     check_ignored_fields(document, spec, restores.kept if restores else None)
                     check_request(spec)
-                    check_command_passwords(spec, restores.kept if restores else None)
+                    kept = restores.kept if restores else None
+                    check_command_passwords(spec, kept)
+                    check_visible_secrets(spec, kept)
+                    check_step_guarantees(self._view, spec, kept, unsaved)
                     check_early_readers(spec, None)
                     check_secrets_in_values(spec)
                     identity = ReplicatedJobData(

@@ -10,7 +10,7 @@ import json
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from msgspec import UNSET, structs
 
@@ -47,6 +47,14 @@ _SQL: Final = re.compile(r"\s*(?:alter|call|create|delete|insert|select|set|upda
 _SQL_PASSWORD: Final = re.compile(r"\b(?:password|identified by)\s+'([^']*)'", re.IGNORECASE)
 _LABELS: Final = ("name", "key", "parameterkey")
 _LABELED: Final = ("value", "parametervalue")
+_CONCEALED: Final = ""
+
+
+class LiteralSecret(NamedTuple):
+    """A secret in plain text. `visible` is its text, or "" if the API conceals it."""
+
+    field: str
+    visible: str
 
 
 def literal_secrets(value: Any, name: str = "", path: tuple[object, ...] = ()) -> Iterator[str]:
@@ -55,101 +63,124 @@ def literal_secrets(value: Any, name: str = "", path: tuple[object, ...] = ()) -
     >>> [*literal_secrets({"db": [{"pw": 1234, "token": "${secret:a}"}], "to": "amqp://u:p@h"})]
     ['db.0.pw', 'to']
     """
+    yield from dict.fromkeys(secret.field for secret in _secrets_below(value, name, path))
+
+
+def _secrets_below(
+    value: Any, name: str = "", path: tuple[object, ...] = ()
+) -> Iterator[LiteralSecret]:
     if isinstance(value, Mapping):
         label = next((item for key, item in value.items() if str(key).lower() in _LABELS), "")
         for key, item in value.items():
             is_labeled = str(key).lower() in _LABELED and may_name_credential(str(label))
             item_name = str(label) if is_labeled else member_name(name, str(key))
-            yield from literal_secrets(item, item_name, (*path, key))
+            yield from _secrets_below(item, item_name, (*path, key))
     elif isinstance(value, list | tuple):
         for index, item in enumerate(value):
-            yield from literal_secrets(item, name, (*path, index))
-    elif _has_secret(name, str(value)):
-        yield ".".join(map(str, path))
+            yield from _secrets_below(item, name, (*path, index))
+    else:
+        field = ".".join(map(str, path))
+        yield from (LiteralSecret(field, text) for text in _secrets_in(name, str(value)))
 
 
-def _has_secret(name: str, written: str) -> bool:
-    """Return whether a text is a secret, or contains one."""
-    if any(map(_expression_has_secret, EXPRESSION.findall(written))):
-        return True
+def _secrets_in(name: str, written: str) -> Iterator[str]:
+    """Yield a text if it is a secret, and the secrets that it contains."""
+    for expression in EXPRESSION.findall(written):
+        yield from _secrets_in_expression(expression)
     text = _with_constants("", written)
+    if is_credential(name, text):
+        yield text
     is_sql = name == "statement" or _SQL.match(text) is not None
-    return is_credential(name, text) or _embeds_secret(text, is_code=is_sql)
+    yield from _embedded_secrets(text, is_code=is_sql)
 
 
-def _expression_has_secret(expression: str) -> bool:
-    return _embeds_secret(expression.replace("'", '"'), is_code=True)
+def _secrets_in_expression(expression: str) -> list[str]:
+    return _embedded_secrets(expression.replace("'", '"'), is_code=True)
 
 
-def _embeds_secret(text: str, *, is_code: bool) -> bool:
+def _embedded_secrets(text: str, *, is_code: bool) -> list[str]:
     """Search JSON, URLs, forms and connection strings. In code, only quoted values are literal."""
     if text.lstrip().startswith(("{", "[")):
         with suppress(ValueError, RecursionError):
-            return any(literal_secrets(json.loads(text), path=("json",)))
+            return [secret.visible for secret in _secrets_below(json.loads(text))]
+    found = []
     for user in filter(is_literal, _USER_INFO.findall(text)):
-        if is_literal(user.partition(":")[2]) or looks_generated(user):
-            return True
+        if is_literal(password := user.partition(":")[2]):
+            found.append(password)
+        elif looks_generated(user):
+            found.append(user)
     for name in _ASSIGNED_NAME.finditer(text):
         if may_name_credential(name[1]) and (value := _ASSIGNED_VALUE.match(text, name.end())):
-            bare = "" if is_code else value["bare"]
+            literal = value["quoted"] or ("" if is_code else value["bare"]) or ""
             is_format = value["quoted"] == "%s"  # as in a call of printf
-            if not is_format and is_credential(name[1], value["quoted"] or bare or ""):
-                return True
-    return is_code and any(map(is_literal, _SQL_PASSWORD.findall(text)))
+            if not is_format and is_credential(name[1], literal):
+                found.append(literal)
+    if is_code:
+        found += filter(is_literal, _SQL_PASSWORD.findall(text))
+    return found
 
 
 def job_literal_secrets(spec: JobSpec) -> list[str]:
-    """Return the fields with a literal secret in a job, or in a workflow and all its steps.
+    """Return the fields with a literal secret in a job, or in a workflow and all its steps."""
+    return [*dict.fromkeys(secret.field for secret in secrets_in_job(spec))]
+
+
+def secrets_in_job(spec: JobSpec) -> Iterator[LiteralSecret]:
+    """Yield the literal secrets of a job, or of a workflow and all its steps.
 
     Commands are skipped, because a line such as `TOKEN=$(cat file)` looks like a secret.
     """
     public = {declared.name for declared in spec.inputs if declared.sensitive is False}
-    inputs = {
-        declared.name: [
+    for declared in spec.declared_inputs:
+        values = [
             *(() if declared.default is UNSET else (declared.default,)),
             *declared.choices,
-            *(values.get(declared.name) for values in spec.schedule_inputs.values()),
+            *(given.get(declared.name) for given in spec.schedule_inputs.values()),
         ]
-        for declared in spec.declared_inputs
-        if declared.name not in public
-    }
-    fields = [f"inputs.{name}" for name in inputs if any(literal_secrets({name: inputs[name]}))]
+        if declared.name not in public:
+            for secret in _secrets_below({declared.name: values}):
+                yield secret._replace(field=f"inputs.{declared.name}")
     if spec.target is None or not spec.is_workflow:
         prefix = "webhook" if spec.target is None else f"dispatch.{spec.protocol}"
-        return fields + [f"{prefix}.{field}" for field in _request_secrets(spec)]
+        yield from _within(prefix, _request_secrets(spec))
+        return
     options = spec.target.options
-    fields += literal_secrets({"variables": options.get("variables")})
+    yield from _secrets_below({"variables": options.get("variables")})
     for name, node in options["nodes"].items():
-        if _expression_has_secret(node.get("each", "")):
-            fields.append(f"nodes.{name}.each")
+        for text in _secrets_in_expression(node.get("each", "")):
+            yield LiteralSecret(f"nodes.{name}.each", text)
         if name in spec.steps:
             found = _request_secrets(spec.steps[name])
         else:
             config = node.get("config", {})
-            found = literal_secrets({part: config.get(part) for part in ("inputs", "output")})
-        fields += (f"nodes.{name}.config.{field}" for field in found)
-    return fields
+            found = _secrets_below({part: config.get(part) for part in ("inputs", "output")})
+        yield from _within(f"nodes.{name}.config", found)
 
 
-def _request_secrets(spec: JobSpec) -> Iterator[str]:
-    """Yield the fields with a literal secret in the request of a job or step."""
+def _within(parent: str, secrets: Iterator[LiteralSecret]) -> Iterator[LiteralSecret]:
+    return (secret._replace(field=f"{parent}.{secret.field}") for secret in secrets)
+
+
+def _request_secrets(spec: JobSpec) -> Iterator[LiteralSecret]:
+    """Yield the literal secrets in the request of a job or step."""
     if spec.target is not None:
         if spec.protocol not in COMMAND_PROTOCOLS:
-            yield from literal_secrets(spec.target.options)
+            yield from _secrets_below(spec.target.options)
         return
     # The API conceals these parts of a webhook, so here an ambiguous name is enough.
     webhook = spec.webhook
     url = _with_constants("", webhook.url)
     if redacted_url(url) != url:
-        yield "url"
+        yield LiteralSecret("url", _CONCEALED)
     for name, value in webhook.headers.items():
-        is_concealed = is_sensitive(name) and is_literal(_with_constants("", value))
-        if is_concealed or _has_secret(name, value):
-            yield f"headers.{name}"
+        if is_sensitive(name) and is_literal(_with_constants("", value)):
+            yield LiteralSecret(f"headers.{name}", _CONCEALED)
+        else:
+            yield from _secrets_below(value, name, ("headers", name))
     for name in SECRETS:
         if is_literal(_with_constants("", getattr(webhook.auth, name, ""))):
-            yield f"auth.{name}"
-    yield from literal_secrets({"body": webhook.body})
+            yield LiteralSecret(f"auth.{name}", _CONCEALED)
+    yield from _secrets_below({"body": webhook.body})
 
 
 def redacted_part(spec: JobSpec) -> str:

@@ -177,10 +177,13 @@ def _check_broadcast(node: Node) -> None:
 def _check_built_in_step(node: Node) -> None:
     """Validate a step of a built-in type, which the cluster handles itself."""
     kind = CONFIGS[node.type]
+    may_repeat = (
+        node.type in ("job", "sub_workflow") and node.guarantee == Guarantee.AT_LEAST_ONCE.value
+    )
     problems = [
         Problem(field, "this field applies only to steps that send a request", "leave it out")
         for field in STEP_JOB_FIELDS
-        if getattr(node, field)
+        if getattr(node, field) and not (field == "guarantee" and may_repeat)
     ]
     try:
         kind.model_validate(node.config)

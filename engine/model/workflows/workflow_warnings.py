@@ -5,20 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from graphlib import TopologicalSorter
 from itertools import chain
-from typing import Final
 
 from engine.core import limits
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import Problem
-from engine.model.credentials.literal_secrets import job_literal_secrets
 from engine.model.expressions.expression import referenced_paths
-from engine.model.jobs.job import Guarantee, JobSpec
+from engine.model.jobs.job import JobSpec
 from engine.model.targets import options_of
 from engine.model.targets.workflow import Node, WorkflowSteps, expressions_of
 from engine.model.workflows.step_changes import paths_in, request_paths
 from engine.model.workflows.workflow import Graph, job_run_by
-
-STEPS_SHOWN: Final = 5
 
 
 def workflow_warnings(
@@ -31,11 +27,9 @@ def workflow_warnings(
     graph = Graph(steps)
     return [
         *_waits_beyond_timeout(graph, spec.timeout_us),
-        *_guarantee_not_inherited(spec, graph),
         *_cleanup_without_undoes(graph),
         *_shared_run_id(graph),
         *_timeout_not_inherited(spec, graph),
-        *_literal_secrets(spec),
         *_undeclared_outputs(spec, graph, find),
     ]
 
@@ -95,13 +89,6 @@ def _timeout_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
             return
 
 
-def _literal_secrets(spec: JobSpec) -> Iterator[Problem]:
-    """Warn about the first secret in plain text."""
-    for field in job_literal_secrets(spec)[:1]:
-        reason = f"{field} seems to contain a secret in plain text, which viewers can read"
-        yield Problem(field, reason, "write ${secret:NAME} in the request that needs it")
-
-
 def _cleanup_without_undoes(graph: Graph) -> Iterator[Problem]:
     """Warn about the first cleanup step that may undo a step which a resume would reuse."""
     for name, edges in graph.before.items():
@@ -118,16 +105,6 @@ def _cleanup_without_undoes(graph: Graph) -> Iterator[Problem]:
             hint = "if it undoes one of them, set undoes to that step"
             yield Problem(f"nodes.{name}.undoes", reason, hint)
             return
-
-
-def _guarantee_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
-    """Warn if an `at_most_once` workflow runs other jobs, which have their own guarantees."""
-    if spec.guarantee is not Guarantee.AT_MOST_ONCE:
-        return
-    if names := [name for name in graph.nodes if job_run_by(spec, name)]:
-        listed = ", ".join(names[:STEPS_SHOWN]) + (", ..." if len(names) > STEPS_SHOWN else "")
-        reason = f"at_most_once does not apply to steps that run another job or workflow: {listed}"
-        yield Problem("guarantee", reason, "set the guarantee on those jobs and workflows")
 
 
 def _waits_beyond_timeout(graph: Graph, timeout_us: int) -> Iterator[Problem]:

@@ -10,7 +10,6 @@ from engine.guard.policy.rules import job_subject
 from engine.model.credentials.literal_secrets import job_literal_secrets, literal_secrets
 from engine.model.jobs.document import parse_job
 from engine.model.workflows.workflow_document import as_job
-from engine.model.workflows.workflow_warnings import workflow_warnings
 from tests.kit.jobs import known
 
 URL = "http://127.0.0.1:9/"
@@ -58,7 +57,6 @@ def test_a_secret_is_found_in_every_place_of_a_workflow(place, values):
     spec = workflow(PLACES[place](values))
     [field] = job_literal_secrets(spec)
     assert field.startswith(place)
-    assert [warning.field for warning in workflow_warnings(spec)] == [field]
     assert job_subject(spec, True).document()["literal_secrets"] == [field]
 
 

@@ -48,8 +48,6 @@ API_PATHS = [
     "/api/v1/cluster/status",
     "/metrics",
 ]
-EDITED = set(API_PATHS[:3])
-"""Paths that return a job's body as written, for editing."""
 TABLES = ["executions", "attempts", "steps", "jobs", "job_versions", "audit"]
 
 
@@ -92,7 +90,7 @@ def node(folder: Path, collector: Collector) -> Any:
                 "url": f"http://bob:{SECRET}@{base}/a?token={SECRET}",
                 "method": "POST",
                 "headers": {"X-Api-Key": SECRET},
-                "body": json.dumps({"password": SECRET}),
+                "body": json.dumps({"password": "short"}),
                 "auth": {"type": "bearer", "token": SECRET},
             },
         }
@@ -113,8 +111,6 @@ def _sql(node: Any, sql: str) -> Any:
 @pytest.mark.parametrize("path", API_PATHS)
 def test_no_response_contains_a_secret(node: Cluster, path: str) -> None:
     text = httpx.get(node.leader().url + path).text
-    if path in EDITED:
-        text = text.replace(json.dumps(json.dumps({"password": SECRET}))[1:-1], "")
     assert SECRET not in text
 
 
@@ -131,10 +127,6 @@ def test_an_execution_shows_secrets_as_redacted(node: Cluster) -> None:
 @pytest.mark.parametrize("table", TABLES)
 def test_no_table_contains_a_secret(node: Cluster, table: str) -> None:
     text = json.dumps(_sql(node.leader(), f"SELECT * FROM {table}"))
-    written = json.dumps(json.dumps({"password": SECRET}))[1:-1]
-    for _ in range(3):  # the body is nested in a JSON column in a JSON response
-        text = text.replace(written, "")
-        written = json.dumps(written)[1:-1]
     assert SECRET not in text
 
 

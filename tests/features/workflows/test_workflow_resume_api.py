@@ -168,8 +168,8 @@ async def test_a_deleted_run_of_an_at_most_once_step_stays_ambiguous(workflows, 
     assert "step pay is at_most_once" in await workflows.rejection(run)
 
 
-async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(
-    workflows, api_node
+async def test_own_steps_inherit_at_most_once_and_other_steps_must_allow_a_repeat(
+    workflows, api_node, client
 ):
     await workflows.create({"a": call("a")}, name="inner")
     nodes = {
@@ -177,8 +177,11 @@ async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(
         "read": call("read", guarantee="at_least_once"),
         "sub": {"type": "sub_workflow", "config": {"workflow": "inner"}},
     }
-    response = await workflows.create(nodes, guarantee="at_most_once")
-    assert "another job or workflow: sub" in response.headers["X-Chronos-Warnings"]
+    document = {"name": "nightly", "nodes": nodes, "guarantee": "at_most_once"}
+    refused = await client.post("/api/v1/workflows", json=document)
+    assert "default/inner may be sent again" in refused.text
+    nodes["sub"]["guarantee"] = "at_least_once"
+    await workflows.create(nodes, guarantee="at_most_once")
     steps = api_node.store.view.job("default/nightly").spec.steps
     assert (steps["pay"].guarantee, steps["read"].guarantee) == ("at_most_once", "at_least_once")
 
@@ -276,7 +279,7 @@ async def test_a_condition_on_a_changed_input_is_evaluated_again(workflows, amou
         config = {"workflow": "inner", "inputs": {"amount": "${{ inputs.amount }}"}}
         await workflows.create({"sub": {"type": "sub_workflow", "config": config}}, inputs=inputs)
     await workflows.resume(await workflows.start(broken=["pay"]), inputs={"amount": 5000})
-    assert workflows.called == ["review"]
+    assert workflows.called == ["log5000", "review"]
 
 
 @pytest.mark.parametrize(
@@ -301,3 +304,10 @@ async def test_an_approval_that_names_a_changed_input_is_requested_again(
     workflows.finish()
     assert states(await workflows.resume(run, inputs=inputs))["sign"] == status
     assert workflows.called == ([] if status == "waiting" else ["pay"])
+
+
+async def test_a_run_whose_outputs_cannot_be_stored_fails(workflows):
+    outputs = {f"copy{number}": "${{ inputs.text }}" for number in range(20)}
+    await workflows.create({"list": call("list")}, outputs=outputs, inputs={"text": "x" * 4_000})
+    run = await workflows.start()
+    assert (run["status"], "cannot be stored" in run["error"]) == ("failed", True)
