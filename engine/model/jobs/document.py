@@ -70,7 +70,7 @@ from engine.timing.schedule_words import dialect_conflict, is_in_words, read_sch
 _TIMEOUT_US_MIN: Final = 1000
 _REMOVED_FIELDS: Final = ("compatibility", "defaulted", "repeatable")
 _COMMAND_OPTIONS: Final = ("user", "env", "directory", "shell", "mode", "labels")
-_MISPLACED: Final = frozenset({*_REMOVED_FIELDS, *_COMMAND_OPTIONS})
+_MISPLACED: Final = frozenset({"paused", *_REMOVED_FIELDS, *_COMMAND_OPTIONS})
 _TIMING_FIELDS: Final = (*COPIED_FIELDS, "covers", "window", "window_start")
 
 
@@ -119,6 +119,8 @@ def _without_misplaced(document: Mapping[str, Any], problems: Problems) -> Mappi
         if fields.pop(name, None) is not None:
             hint = "remove it; the changelog says what replaces it"
             problems.add(name, "is no longer a field of a job", hint)
+    if fields.get("paused") is True:  # a response has the pause itself there
+        problems.add("paused", "cannot be set", "write enabled: false, or use chronosctl job pause")
     is_command = isinstance(dispatch, Mapping) and dispatch.get("type") == COMMAND
     for name in _COMMAND_OPTIONS:
         if is_command and fields.pop(name, None) is not None:

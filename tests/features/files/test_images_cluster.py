@@ -255,6 +255,13 @@ def test_a_login_s_file_with_its_token_is_not_stored(project, engine, ending, st
 
 
 @each_engine
+def test_a_closed_pipe_is_explained(project, engine):
+    project.write({"word": ""})
+    project.apply(job_in(engine, "closed", "set -o pipefail; busybox yes | busybox head -1"))
+    assert "set +o pipefail" in project.run(f"closed-{engine}")["error"]
+
+
+@each_engine
 def test_a_command_that_times_out_can_save_its_work(project, engine):
     save = 'sleep 0.5; echo saved > "$CHRONOS_FILES/state"; exit 0'
     project.write({"work.sh": f"#!/bin/sh\ntrap '{save}' TERM\nwhile :; do sleep 0.1; done"})

@@ -199,6 +199,12 @@ def test_a_condition_that_pipefail_would_invert_is_refused(node, grep):
         node.request("POST", "/api/v1/jobs", json=document)
 
 
+def test_a_document_cannot_pause_its_job(node):
+    document = {"name": "halted", "schedule": WORDS, "command": "true", "paused": True}
+    with pytest.raises(AssertionError, match="write enabled: false"):
+        node.request("POST", "/api/v1/jobs", json=document)
+
+
 def test_apply_names_each_change_and_keeps_only_the_zone_and_the_state(project, node):
     document = {"name": "edited", "schedule": WORDS, "command": "true"}
     project.apply(document | {"timeout": "5m", "timezone": "Asia/Tokyo", "enabled": False})

@@ -10,6 +10,7 @@ from http import HTTPStatus
 from typing import Final
 
 from engine.core.waiting import wait_for_event
+from engine.dispatch.commands.shells import closed_pipe_hint
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.kubernetes import workspace_pod
 from engine.dispatch.protocols.kubernetes.informer import Cluster
@@ -208,7 +209,9 @@ class WorkspaceRun(KubernetesRun):
         if status == 0:
             return reply
         self.has_failed_by_itself = status < 128 and not pod.is_evicted
-        raise Refusal(pod.error or f"exit status {status}", reply, is_doubtful=True)
+        error = pod.error or f"exit status {status}"
+        hint = closed_pipe_hint(self._options.run, status, str(reply.text))
+        raise Refusal(f"{error}; {hint}" if hint else error, reply, is_doubtful=True)
 
 
 async def _once(data: bytes) -> AsyncIterator[bytes]:
