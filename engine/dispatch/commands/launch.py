@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.order import DEFAULT_VARIABLES, CommandSettings, Order
-from engine.dispatch.commands.shells import interpreter_of, local_shell, script_of
+from engine.dispatch.commands.shells import interpreter_of, local_shell
 from engine.dispatch.commands.shim import FIRST_FILE
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.command import Command
@@ -139,7 +139,7 @@ def host_launch(order: Order, command: Command, account: Account, output_file: s
     folder = command.directory or environment["HOME"]
     start = [POSIX_SHELL, "-c", script, "chronos", folder]
     launch = Launch(
-        [*start, *local_shell(command), "-c", script_of(command)],
+        [*start, *local_shell(command), "-c", command.script],
         environment,
         account,
         order.grace_s,

@@ -26,7 +26,7 @@ from engine.dispatch.commands.launch import (
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.dispatch.commands.output_file import NO_FILE
 from engine.dispatch.commands.seccomp import seccomp_filter
-from engine.dispatch.commands.shells import interpreter_of, local_shell, script_of
+from engine.dispatch.commands.shells import interpreter_of, local_shell
 from engine.dispatch.commands.shim import FIRST_FILE
 from engine.dispatch.commands.work_area import SHARED_FOLDER
 from engine.model.targets.command import HOST_SYSTEM_PATHS, Command
@@ -97,7 +97,7 @@ def sandbox_launch(
         *("--chdir", command.directory or HOME),
         *(part for pair in environment.items() for part in ("--setenv", *pair)),
     ]
-    program, scripts = [*local_shell(command), "-c", script_of(command)], []
+    program, scripts = [*local_shell(command), "-c", command.script], []
     if interpreter := interpreter_of(command):
         program, scripts = [*interpreter, _SCRIPT], [anonymous_file(command.script.encode())]
         options = ["--perms", "0500", "--file", _SCRIPT_FD, _SCRIPT, *options]

@@ -10,7 +10,6 @@ from functools import cache
 from subprocess import DEVNULL
 from typing import Final
 
-from engine.dispatch.commands.hidden_failures import with_hidden_failures_exposed
 from engine.model.targets.shell_command import BASH_OPTIONS, POSIX_SHELL, Line
 
 _BASH_PATHS: Final = ("/bin/bash", "/usr/bin/bash", "/usr/local/bin/bash")
@@ -44,13 +43,6 @@ def interpreter_of(command: Line) -> list[str]:
     words = [*filter(None, shebang.groups())] if shebang else []
     line = " ".join(words)
     return line.split() if _SEVERAL_WORDS.match(line) else words
-
-
-def script_of(command: Line) -> str:
-    """Return the text that a command's shell runs. Only the default shell is made stricter."""
-    if command.shell or interpreter_of(command):
-        return command.script
-    return with_hidden_failures_exposed(command.script)
 
 
 def local_shell(command: Line) -> list[str]:

@@ -13,7 +13,7 @@ from importlib.metadata import PackageNotFoundError, version
 from typing import Final
 
 from engine.dispatch.commands.outages import WAIT_S_MAX
-from engine.dispatch.commands.shells import interpreter_of, remote_shell, script_of
+from engine.dispatch.commands.shells import interpreter_of, remote_shell
 from engine.dispatch.commands.workspace import CODE_VARIABLE, notebook_command
 from engine.files.code_archive import LOCK, import_folders
 from engine.files.uv import OUTAGE_PHRASES
@@ -160,7 +160,7 @@ def start_script(
 def command_file(command: Line, *, has_code: bool) -> str:
     """Return the content of the file that the script runs."""
     notebook = notebook_of(command.run) if has_code else ""
-    return notebook_command(notebook) if notebook else script_of(command)
+    return notebook_command(notebook) if notebook else command.script
 
 
 def _packages(lock: bytes, code: str) -> str:

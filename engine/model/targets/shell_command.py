@@ -99,7 +99,7 @@ class Line(Options):
     METHOD: ClassVar[str] = "RUN"
 
     run: Annotated[str, Field(min_length=1, max_length=limits.PAYLOAD.maximum)]
-    """The shell command. It may span several lines."""
+    """The command, passed to the shell unchanged. It may span several lines."""
     directory: Annotated[str, Field(max_length=4_000)] = ""
     """The command's working directory. Defaults to the user's home directory."""
     env: Annotated[dict[str, str], Field(max_length=limits.LIST_ITEMS.maximum)] = Field(

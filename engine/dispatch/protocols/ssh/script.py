@@ -14,7 +14,7 @@ from typing import Final
 from engine.core.durations import parse_duration
 from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.commands.output_file import NO_FILE, READ_BYTES
-from engine.dispatch.commands.shells import interpreter_of, remote_shell, script_of
+from engine.dispatch.commands.shells import interpreter_of, remote_shell
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.shell_command import Line
 
@@ -134,7 +134,7 @@ def build_ssh_script(
         _CREATE_OUTPUT,
         f"export {exported}",
         f"chronos_grace={parse_duration(command.grace_period) / 1e6:g}",
-        f"set -- {_quoted(script_of(command))} {_quoted(command.input)}",
+        f"set -- {_quoted(command.script)} {_quoted(command.input)}",
         *([_SAVE] if interpreter else []),
         f"{_WATCH} {_PIPE_INPUT if command.input else ''}{run}",
         _SEND_TRAILER.format(marker=_quoted(marker), size=READ_BYTES),
