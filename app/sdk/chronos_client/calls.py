@@ -952,8 +952,9 @@ class Cluster(Asking):
     ) -> types.RemainingMembers:
         """Remove a node, given by its ID or Raft address. A leader hands over leadership first.
 
-        This is refused if the remaining nodes would have no quorum. The node gets five seconds to
-        finish its requests and statements. Any that remain are lost, unless `drain` is set.
+        This is refused if the remaining nodes would have no quorum, or while they fetch its files.
+        The node gets five seconds to finish its requests and statements. Any that remain are lost,
+        unless `drain` is set.
 
         Args:
             drain: Respond with 409 while the node is still finishing runs.
@@ -4223,9 +4224,8 @@ class Workflows(Asking):
         """Resume a finished workflow run as a new run of the workflow's current version.
 
         Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they
-        were undone, are listed in `from`, or follow a step that is repeated. Set `repeat_changed`
-        to also repeat those that would be given other values. Resuming the same run a second time
-        requires `force`.
+        were undone, have changed, are listed in `from`, or follow a step that is repeated.
+        Resuming the same run a second time requires `force`.
         """
         result: types.WorkflowRun = self._asks(
             "POST",
@@ -4548,10 +4548,9 @@ class Calls(Asking):
     ) -> types.HistoryImported:
         """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
-        A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label.
-        `completed_at` is required, and `refusals` lists the invalid rows. `jobs` lists the job
-        that each name was matched to. A 409 means that another import with the same label is in
-        progress: retry.
+        A batch may have up to 5,000 runs and 4 MB. Each run is imported only once. `completed_at`
+        is required, and `refusals` lists the invalid rows. `jobs` lists the job that each name was
+        matched to. A 409 means that another import with the same label is in progress: retry.
         """
         result: types.HistoryImported = self._asks(
             "POST", "/api/v1/history/import", document=document, key=idempotency_key

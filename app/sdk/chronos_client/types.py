@@ -7560,6 +7560,8 @@ class PlannedChange(TypedDict):
     """Path of the file in the repository that defines the job or resource."""
     fields: list[str]
     """The fields that would change."""
+    values: NotRequired[list[ChangedValue]]
+    """The old and new values of a job's fields, including those that take a default."""
     effect: str
     """How the job's fire times would change in the next day."""
     cost: NotRequired[str]
@@ -7648,8 +7650,8 @@ class Plugin(TypedDict):
     enabled: NotRequired[bool]
     """Whether the plugin is called."""
     on_error: NotRequired[Literal["ignore", "fail"]]
-    """What to do if the plugin fails or times out. ignore: continue without it. fail: reject
-    the document or fail the run.
+    """What to do if a hook other than `after` fails or times out. fail: reject the document or
+    fail the attempt. ignore: continue without the plugin.
     """
     timeout: NotRequired[str]
     """The CPU time limit for each plugin call, up to 1s."""
@@ -7704,8 +7706,8 @@ class PluginRequest(TypedDict):
     enabled: NotRequired[bool]
     """Whether the plugin is called."""
     on_error: NotRequired[Literal["ignore", "fail"]]
-    """What to do if the plugin fails or times out. ignore: continue without it. fail: reject
-    the document or fail the run.
+    """What to do if a hook other than `after` fails or times out. fail: reject the document or
+    fail the attempt. ignore: continue without the plugin.
     """
     timeout: NotRequired[str]
     """The CPU time limit for each plugin call, up to 1s."""
@@ -9660,7 +9662,6 @@ Restart = TypedDict(
     "Restart",
     {
         "from": "NotRequired[list[str]]",
-        "repeat_changed": "NotRequired[bool]",
         "reuse": "NotRequired[list[str]]",
         "inputs": "NotRequired[dict[str, Any]]",
         "force": "NotRequired[bool]",
@@ -10032,8 +10033,9 @@ class Rule(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces, or * for any. If you may not read the runs of all
-    namespaces, the default is the rule's own namespace.
+    """Limits the rule to these namespaces, or * for any. The default is the rule's own
+    namespace and those in `jobs`. A rule in `default` covers all, if you may read the runs
+    of all.
     """
     after: NotRequired[int]
     """The number of consecutive failed or missed runs that raises an alert."""
@@ -10127,8 +10129,9 @@ class RuleRequest(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces, or * for any. If you may not read the runs of all
-    namespaces, the default is the rule's own namespace.
+    """Limits the rule to these namespaces, or * for any. The default is the rule's own
+    namespace and those in `jobs`. A rule in `default` covers all, if you may read the runs
+    of all.
     """
     after: NotRequired[int]
     """The number of consecutive failed or missed runs that raises an alert."""
@@ -12652,7 +12655,7 @@ class Vault(TypedDict):
     ca: NotRequired[str]
     """Additional trusted certificate authorities, as PEM."""
     namespaces: NotRequired[list[str]]
-    """The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."""
+    """The namespaces whose jobs may use the vault's secrets, or * for all."""
     hosts: NotRequired[list[str]]
     """The hosts to which the vault's secrets may be sent, in the same format as for a secret.
     If empty, any host.
@@ -12721,7 +12724,7 @@ class VaultRequest(TypedDict):
     ca: NotRequired[str]
     """Additional trusted certificate authorities, as PEM."""
     namespaces: NotRequired[list[str]]
-    """The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."""
+    """The namespaces whose jobs may use the vault's secrets, or * for all."""
     hosts: NotRequired[list[str]]
     """The hosts to which the vault's secrets may be sent, in the same format as for a secret.
     If empty, any host.
