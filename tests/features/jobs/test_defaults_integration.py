@@ -2,7 +2,7 @@
 
 import time
 from collections import Counter
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import pytest
 
@@ -145,7 +145,7 @@ def test_every_form_makes_up_for_a_fire_time_during_a_restart(project, node, tmp
     with target() as server:
         commands = add_in_every_form(project, "late", f"echo x >> {tmp_path}/NAME")
         requests = add_request_in_every_form(project, "late", server.url)
-        due = datetime.now(UTC).replace(microsecond=0) + timedelta(seconds=8)
+        due = datetime.fromtimestamp(int(time.time()) + 8, UTC)
         reschedule(node, commands + requests, f"@at {due.isoformat()}")
         node.stop()
         time.sleep(max(0, due.timestamp() - time.time()) + GRACE_US / 1e6)
