@@ -281,9 +281,7 @@ def _save(console: Console, kind: types.ResourceKind, writing: Draft, stored: Js
         writing.is_saved(saved["version"])
     else:
         writing.discard()
-    console.flash_with_warnings(
-        f"Saved as version {saved['version']}", warnings + writing.warnings()
-    )
+    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
     console.go(PAGE, id=id_of(saved))
 
 

@@ -264,9 +264,7 @@ def _save(console: Console, writing: Draft, stored: types.Workflow | None) -> ty
 
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
     saved, warnings = save_form(console, writing, intent, write)
-    console.flash_with_warnings(
-        f"Saved as version {saved['version']}", warnings + writing.warnings()
-    )
+    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
     if stored:
         writing.is_saved(saved["version"])
     return saved
