@@ -559,7 +559,7 @@ LATER_ERRORS = {
 
 OUTPUT_FILE_TEST = (
     "engine/dispatch/commands/test_output_file.py",
-    "test_values_beyond_the_limits_become_warnings",
+    "test_values_beyond_the_limits_are_lost",
 )
 OTHER_TESTS = {
     "REPAIR_WORK": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),

@@ -10,6 +10,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import accepts, body_of, read_model, read_object
+from app.api.changed_value import ChangedValue
 from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import documents, errors, json_body
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
@@ -33,7 +34,6 @@ from app.features.gitops.schemas import (
 from app.features.gitops.sync_warnings import ignored_paths, stored_warnings
 from app.features.gitops.wiring import planner, promoter
 from app.features.gitops.writes import RepositoryWrites
-from app.features.resources.apply_schemas import ChangedValue
 from app.node.services import Services
 from engine.core import limits
 from engine.core.clock import rfc3339

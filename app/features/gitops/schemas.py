@@ -6,8 +6,8 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
+from app.api.changed_value import ChangedValue
 from app.api.envelope import ApiModel, ResponseModel
-from app.features.resources.apply_schemas import ChangedValue
 
 
 class DriftedField(ResponseModel):

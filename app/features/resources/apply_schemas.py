@@ -6,6 +6,7 @@ from typing import Any, NotRequired
 
 from pydantic import Field
 
+from app.api.changed_value import ChangedValue
 from app.api.envelope import ApiModel, ResponseModel
 from app.writes.job_plan import ApplyResult
 from engine.core import limits
@@ -31,14 +32,6 @@ class PlannedUpgrade(ResponseModel):
     to_version: str
     news: list[dict[str, str]]
     """The `version` and `changes` of each template version that the upgrade includes."""
-
-
-class ChangedValue(ResponseModel):
-    """A field of a job that applying its document changes, also to a default."""
-
-    field: str
-    before: Any
-    after: Any
 
 
 class AppliedDocument(ResponseModel):

@@ -34,6 +34,10 @@ URL_MAX: Final = 8_000
 UNREADABLE: Final = (
     f"the status response cannot be read: it is not valid JSON, or is over {READ_BYTES_MAX:,} bytes"
 )
+HTML_PAGE: Final = (
+    "the response is an HTML page, as for a login or during maintenance, so the outcome is "
+    "unknown; check the work at the target, and have it end with JSON or a 303 redirect"
+)
 NO_STATE: Final = (
     "the status response has no state, so the outcome is unknown; check the work at the target, "
     'and have its status URL end with a state such as {"status": "succeeded"} or a 303 redirect'
@@ -54,14 +58,6 @@ class Verdict(NamedTuple):
     error: str = ""
     lease: Lease | UnsetType = UNSET
     is_ambiguous: bool = False
-
-
-_PAGE_VERDICT: Final = Verdict(
-    AttemptOutcome.FAILED,
-    "the response is an HTML page, as for a login or during maintenance, so the outcome is "
-    "unknown; check the work at the target, and have it end with JSON or a 303 redirect",
-    is_ambiguous=True,
-)
 
 
 class Callback(NamedTuple):
@@ -163,8 +159,10 @@ def interpret_async_response(
 
     state, state_name = operation_state(body, notes)
     is_page = state is OperationState.PAGE and status not in RESULT_CODES
+    if is_page and (is_success or (lease and status in SEE_OTHER)):
+        return Verdict(AttemptOutcome.FAILED, HTML_PAGE, is_ambiguous=True)
     if lease is None:
-        return _PAGE_VERDICT if is_success and is_page else Verdict(*ended)
+        return Verdict(*ended)
     if not is_success and status not in SEE_OTHER:
         if is_lasting:
             return Verdict(
@@ -174,8 +172,6 @@ def interpret_async_response(
             )
         # The work may go on although its status is not available.
         return _still_running(request, notes, now_us, notes.location, is_heard=False)
-    if is_page:
-        return _PAGE_VERDICT
     if state is OperationState.RUNNING:  # a `Location` here is that of the future result
         return _still_running(request, notes, now_us, notes.operation, expects_state=True)
     if state is OperationState.FAILED:

@@ -142,7 +142,7 @@ def attempt_result(
         )
         is_ambiguous = is_ambiguous or is_unknown
         # A retry would start the work again, with the same result.
-        if error in (async_targets.UNREADABLE, async_targets.NO_STATE):
+        if error in (async_targets.UNREADABLE, async_targets.NO_STATE, async_targets.HTML_PAGE):
             retry_after_us = None
     execution = request.execution
     result = AttemptResult(

@@ -42,6 +42,7 @@ UNFILTERED_MEMBERS = frozenset(
         *("has_earlier_period_open", "has_run_to_recheck", "period_needs"),  # for the scheduler
         "jobs_changed_by_upgrade",  # its alarms are filtered by namespace
         *("has_explicit_defaults", "as_upgraded", "version_as_upgraded", "timezone"),
+        "holds_events",
         *("awaits_migration", "is_migrated", "can_take_over", "wait_limit_us"),
         # These give only hashes and step names, of a job that the caller has looked up.
         *("has_working_folders", "folder_commits", "commits_for", "failed_run_commits"),

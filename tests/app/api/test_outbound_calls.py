@@ -144,7 +144,8 @@ async def test_only_infrastructure_ignores_a_connections_namespace(
     api_node, client, server, tmp_path
 ):
     url = f"http://localhost:{server.server_port}"
-    await create(client, "connections", namespace="alpha", name="c", url=url)
+    login = {"username": "key", "password": "secret"}
+    await create(client, "connections", namespace="alpha", name="c", url=url, **login)
     await create(client, "clusters", name="other", connection="alpha/c")
     await create(client, "namespaces", name="alpha", denied_hosts=[*LOOPBACK, "localhost"])
     await create(client, "namespaces", name="beta", allowed_hosts=["localhost"])

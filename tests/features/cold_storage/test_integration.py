@@ -270,8 +270,9 @@ async def test_nodes_keep_a_window_and_results_say_so(tmp_path: Path) -> None:
 
 async def test_a_deleted_import_also_leaves_cold_storage(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
-        run = {"job_name": "a", "status": "success", "completed_at": "2026-01-01T00:00:00Z"}
-        for label in ("wrong", "right"):
+        run = {"job_name": "a", "status": "success"}
+        for hour, label in enumerate(("wrong", "right")):
+            run["completed_at"] = f"2026-01-01T0{hour}:00:00Z"
             await node.client.post(
                 "/api/v1/history/import", json={"label": label, "executions": [run]}
             )

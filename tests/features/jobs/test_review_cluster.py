@@ -96,9 +96,11 @@ def test_an_unreviewed_version_runs_by_no_path(call, tmp_path, kind):
         def received():
             return len(server.arrivals) + len(file.read_text().split())
 
-        wait_for(lambda: received() or len(runs_with(call, "approval of version")) == 5)
+        wait_for(lambda: received() or len(runs_with(call, "approval of version")) == 4)
         assert not received()
         call("POST", f"{PATH}/approve")
+        wait_for(lambda: received() == 4)
+        call("POST", f"{PATH}/enable")  # the event has waited for this
         wait_for(lambda: received() == 5)
 
 

@@ -381,7 +381,8 @@ def test_a_failed_step_is_skipped_with_a_note(module_pages: Pages, leader: FakeL
 def test_declared_inputs_get_fields_of_their_type(module_pages: Pages) -> None:
     kinds = {"n": "integer", "v": "string", "day": "date", "dry": "boolean"}
     inputs = [{"name": name, "type": kind, "default": None} for name, kind in kinds.items()]
-    workflow = create(module_pages, "typed", inputs=inputs)["id"]
+    nodes = {"load": {"type": "http", "config": {"url": "http://h/load/${{ inputs.day }}"}}}
+    workflow = create(module_pages, "typed", inputs=inputs, nodes=nodes, edges=[])["id"]
     at = run_dialog(module_pages, workflow)
     _labelled(at.text_input, "n").set_value("5")
     _labelled(at.text_input, "v").set_value("3.10")

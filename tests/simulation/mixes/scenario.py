@@ -121,7 +121,10 @@ class _Generator:
         if self._chance(0.3):
             options = ({"after": 2}, {"remind_every": "5s"}, {"longer_than": "3s"})
             jobs = [f"{TEAM}/{self._rng.choice(self._callable)}"]
-            self._add_resource("rule", "extra", jobs=jobs, **self._rng.choice(options))
+            chosen = self._rng.choice(options)
+            self._add_resource("rule", "extra", jobs=jobs, **chosen)
+            if "after" in chosen:  # it holds back the built-in rule, and every failure must alert
+                self._add_resource("rule", "at-once", jobs=jobs)
 
     def _semaphores(self, probability: float) -> Document:
         names = [name for name in self._scenario.permits if self._chance(probability)]
