@@ -47,7 +47,7 @@ async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path
         await node.add("second")
         between_us = node.api_node.store.view.now_us
         digest = node.api_node.plugins.files.store(plugin())
-        document = {"name": "own", "module": digest}
+        document = {"name": "own", "module": digest, "on_error": "ignore"}  # it is never compiled
         assert (await node.client.post("/api/v1/plugins", json=document)).is_success
         await node.run("second")
         await node.now()
