@@ -7650,8 +7650,8 @@ class Plugin(TypedDict):
     enabled: NotRequired[bool]
     """Whether the plugin is called."""
     on_error: NotRequired[Literal["ignore", "fail"]]
-    """What to do if a hook other than `after` fails or times out. fail: reject the document or
-    fail the attempt. ignore: continue without the plugin.
+    """The reaction if a hook other than `after` fails or times out. fail: reject the document
+    or fail the attempt. ignore: continue without the plugin.
     """
     timeout: NotRequired[str]
     """The CPU time limit for each plugin call, up to 1s."""
@@ -7706,8 +7706,8 @@ class PluginRequest(TypedDict):
     enabled: NotRequired[bool]
     """Whether the plugin is called."""
     on_error: NotRequired[Literal["ignore", "fail"]]
-    """What to do if a hook other than `after` fails or times out. fail: reject the document or
-    fail the attempt. ignore: continue without the plugin.
+    """The reaction if a hook other than `after` fails or times out. fail: reject the document
+    or fail the attempt. ignore: continue without the plugin.
     """
     timeout: NotRequired[str]
     """The CPU time limit for each plugin call, up to 1s."""

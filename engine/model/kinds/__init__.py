@@ -47,7 +47,7 @@ class Spec(Checked):
     also_in_names: ClassVar[str] = ""
     """Extra characters allowed in the names of this kind's resources."""
     former_defaults: ClassVar[Mapping[str, Any]] = {}
-    """What a stored body means without these fields, whose defaults have changed since."""
+    """The values of fields that a stored body lacks, and whose defaults have changed since."""
 
     def new_problems(self) -> list[Problem]:
         """Return problems that prevent saving the resource but not reading a stored one."""

@@ -38,8 +38,8 @@ class PluginSpec(Spec):
     enabled: bool = True
     """Whether the plugin is called."""
     on_error: Literal["ignore", "fail"] = "fail"
-    """What to do if a hook other than `after` fails or times out. fail: reject the document or fail
-    the attempt. ignore: continue without the plugin."""
+    """The reaction if a hook other than `after` fails or times out. fail: reject the document or
+    fail the attempt. ignore: continue without the plugin."""
     timeout: Duration = "100ms"
     """The CPU time limit for each plugin call, up to 1s."""
     memory: Annotated[int, Field(ge=1, le=limits.PLUGIN_MEMORY.maximum)] = 32
