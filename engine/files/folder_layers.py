@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from enum import StrEnum
-from typing import Final, NamedTuple
+from typing import Final
 
 import msgspec
 from msgspec import structs
@@ -25,7 +25,6 @@ from engine.model.runs.working_folder import Commits
 
 SMALL_BYTES: Final = 1 << 20
 PACK_BYTES: Final = 32 << 20
-_VERSION_SEPARATOR: Final = "+"
 
 
 class Kind(StrEnum):
@@ -79,47 +78,6 @@ class Entry(Value, frozen=True, kw_only=True):
 type Layer = dict[str, Entry]
 
 
-class Merged(NamedTuple):
-    """The result of some commits.
-
-    Attributes:
-        contested: the versions of each new file that parallel steps of the last commit have
-            created under one name. `entries` lacks those paths.
-    """
-
-    entries: Layer
-    contested: Mapping[str, Sequence[Entry]] = {}
-
-    def with_barriers(self) -> Layer:
-        """Return what later work gets, which cannot open a contested file."""
-        return self.entries | {path: barrier(path, found) for path, found in self.contested.items()}
-
-    def with_versions(self) -> Layer:
-        """Return what a user sees, in which a contested file is a folder of numbered versions."""
-        return self.entries | {
-            f"{path}/{number}": entry
-            for path, versions in self.contested.items()
-            for number, entry in enumerate(versions, 1)
-        }
-
-
-def barrier(path: str, versions: Sequence[Entry]) -> Entry:
-    """Return a link to itself, which takes the place of the versions of a contested file.
-
-    Without it, a glob would skip the file, and an append would start a new one.
-    """
-    return Entry(
-        kind=Kind.LINK,
-        target=path.rpartition("/")[2],
-        version=_VERSION_SEPARATOR.join(entry.version for entry in versions),
-        modified_ns=max(entry.modified_ns for entry in versions),
-    )
-
-
-def is_barrier(path: str, entry: Entry) -> bool:
-    return entry.kind is Kind.LINK and entry.target == path.rpartition("/")[2]
-
-
 def encode_layer(layer: Layer) -> bytes:
     return msgspec.json.encode(layer, order="sorted")
 
@@ -142,49 +100,48 @@ def content_of(layer: Layer) -> set[str]:
     return {entry.content for entry in layer.values() if entry.content}
 
 
-def merge(commits: Iterable[Iterable[Layer]]) -> Merged:
+def merge(commits: Iterable[Iterable[Layer]]) -> Layer:
     """Apply the layers of each commit in turn.
 
-    The state machine records no two changes of the same file's version. What remains are steps
-    that have each created a file of one name, such as `tmp.csv`. The next commit starts without it.
+    The state machine records no two changes of the same file's version, unless the file is a log,
+    or both steps have created it with the same content.
     """
-    versions: dict[str, dict[str, Entry]] = {}
+    entries: Layer = {}
     for layers in commits:
-        for path in [path for path, found in versions.items() if len(found) > 1]:
-            del versions[path]
         for layer in layers:
             for path, entry in layer.items():
-                _apply(versions.setdefault(path, {}), path, entry)
-    latest = {path: [*found.values()] for path, found in versions.items()}
-    return Merged(
-        entries={path: found[0] for path, found in latest.items() if len(found) == 1},
-        contested={path: found for path, found in latest.items() if len(found) > 1},
-    )
+                _apply(entries, path, entry)
+    return entries
 
 
-async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) -> Merged:
+async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) -> Layer:
     """Return the result of some commits, given a function that fetches a layer by its hash."""
     if not commits:
-        return Merged({})
+        return {}
     data = {digest: await read(digest) for layers in commits for digest in layers}
     decoded = ((decode_layer(data[digest]) for digest in layers) for layers in commits)
     return await asyncio.to_thread(merge, decoded)
 
 
-def _apply(versions: dict[str, Entry], path: str, entry: Entry) -> None:
-    """Apply one change to the versions of its path that no other change has replaced."""
+def _apply(entries: Layer, path: str, entry: Entry) -> None:
+    current = entries.get(path)
     if entry.upstream:  # the node has already compared it with the job's own
-        versions.clear()
+        entries[path] = entry
     elif entry.replaces == entry.version:  # a new time gives way to another step's real change
-        if entry.version not in versions:
-            return
-    elif is_log(path):
-        versions.clear()
+        if current and current.version == entry.version:
+            entries[path] = entry
+    elif _repeats_a_creation(path, entry, current):
+        return
+    elif entry.kind is Kind.DELETED and not entry.code_digest:  # there is nothing left to hide
+        entries.pop(path, None)
     else:
-        for replaced in entry.replaces.split(_VERSION_SEPARATOR):
-            versions.pop(replaced, None)
-    if entry.kind is not Kind.DELETED or entry.code_digest:  # it may have to hide the code's file
-        versions[entry.version] = entry
+        entries[path] = entry
+
+
+def _repeats_a_creation(path: str, entry: Entry, current: Entry | None) -> bool:
+    """Return whether a parallel step has created the same file, and a later one has changed it."""
+    is_unseen = current is not None and current.version not in (entry.replaces, entry.version)
+    return is_unseen and not is_log(path)
 
 
 def as_first_layer(entries: Mapping[str, Entry]) -> Layer:

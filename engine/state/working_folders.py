@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, NamedTuple
 
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant
@@ -34,6 +34,14 @@ class AttemptLayer(Value, frozen=True, kw_only=True):
     ended_us: Instant
 
 
+class Creator(NamedTuple):
+    """The step that has created a file, when it ended, and a number for the content."""
+
+    step: str
+    ended_us: Instant
+    content: int
+
+
 @dataclass(slots=True)
 class RunFolder:
     """The working folder of one attempt of a job or workflow.
@@ -42,6 +50,7 @@ class RunFolder:
         base: the commits on which it works, which were the folder's `version`.
         layers: by step, in the order of their ends. A job without steps has only "".
         replaced: the fingerprints that its successful steps have replaced.
+        creators: the latest successful attempt that has created each new file, by fingerprint.
         taken: the fingerprints that other runs have committed since it began.
         overtaken: once it has failed, its steps with a file that another run has changed too.
         builds_on_success: whether it reuses steps whose changes are already part of its base.
@@ -51,6 +60,7 @@ class RunFolder:
     version: int
     layers: dict[str, list[AttemptLayer]] = field(default_factory=dict)
     replaced: dict[int, None] = field(default_factory=dict)
+    creators: dict[int, Creator] = field(default_factory=dict)
     taken: dict[int, None] = field(default_factory=dict)
     overtaken: dict[str, None] = field(default_factory=dict)
     builds_on_success: bool = False
@@ -70,6 +80,8 @@ class RunFolder:
         self.layers.setdefault(step, []).append(layer)
         if layer.is_success:
             self.replaced |= dict.fromkeys(layer.changes.replaced)
+            for key, content in layer.changes.created.items() if step else ():
+                self.creators[key] = Creator(step, layer.ended_us, content)
 
     def successes(self, steps: Collection[str] | None = None) -> Iterator[AttemptLayer]:
         """Yield the layers of the successful attempts of some steps, or of all."""
@@ -82,7 +94,7 @@ class RunFolder:
         earlier = graph.seen_by(step)
         finished = (layer for layer in self.successes(earlier) if layer.ended_us <= started_us)
         layers = tuple(layer.changes.layer for layer in finished)
-        return (*self.base, layers) if layers else starting_from(self.base)
+        return (*self.base, layers) if layers else self.base
 
 
 @dataclass(slots=True)
@@ -127,7 +139,7 @@ class JobFolder:
     def retain(self, run_id: ExecutionId, run: RunFolder) -> None:
         """Keep the changes of a failed run, and drop those of old ones."""
         run.note_commit(run.taken)
-        run.replaced, run.taken = {}, {}
+        run.replaced, run.creators, run.taken = {}, {}, {}
         self.failed.pop(run_id, None)
         self.failed[run_id] = run
         for age, (key, failed) in enumerate(reversed([*self.failed.items()]), 1):
@@ -144,8 +156,3 @@ class JobFolder:
         own = (layer for run in runs for layers in run.layers.values() for layer in layers)
         committed = {layer for commits in bases for layers in commits for layer in layers}
         return committed | {layer.changes.layer for layer in own}
-
-
-def starting_from(base: Commits) -> Commits:
-    """Return a new run's state. An empty commit frees the names that the last run has contested."""
-    return (*base, ()) if base and len(base[-1]) > 1 else base

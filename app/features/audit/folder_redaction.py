@@ -67,7 +67,7 @@ class FolderRedaction:
         self, job_id: JobId, job: ChosenJob, layers: Collection[str]
     ) -> list[RedactedFolderFile]:
         commits = self._node.view.folder_commits(job_id)
-        entries = (await self._folders.state(job_id, commits)).entries
+        entries = await self._folders.state(job_id, commits)
         current = await self._search(job_id, entries)
         former: dict[str, FileVerdict] = {}  # of earlier runs, and of failed ones
         for layer in layers:

@@ -65,7 +65,7 @@ async def _entries(request: Request, job: Job, run: str, *, before: bool) -> Lay
             raise Refusal("NOT_FOUND", f"no changes of the run {run} are retained; {hint}")
         commits = failed
     try:
-        return (await node.get(WorkingFolders).state(job.id, commits)).with_versions()
+        return await node.get(WorkingFolders).state(job.id, commits)
     except ContentGone as error:
         raise Refusal("NOT_FOUND", f"the working folder is lost: {error}") from None
 
@@ -136,7 +136,7 @@ async def clear_working_folder(
     rest = None
     if name:
         commits = node.view.folder_commits(job.id)
-        if name not in (await node.get(WorkingFolders).state(job.id, commits)).with_barriers():
+        if name not in await node.get(WorkingFolders).state(job.id, commits):
             raise not_found("file", name, "list the working folder to see its files")
         rest = await store_without(node, job.id, commits, [name])
     writes = services.gate.writer(FolderWrites)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import shlex
-from collections.abc import Mapping
 from functools import lru_cache
 from pathlib import Path
 
@@ -21,7 +20,7 @@ from engine.core.errors import ChronosError
 from engine.core.ids import JobId
 from engine.files.code_archive import LOCK, open_archive
 from engine.files.folder_contents import is_log, is_replaceable
-from engine.files.folder_layers import Entry, Kind, Layer, barrier, encode_layer
+from engine.files.folder_layers import Entry, Kind, Layer, encode_layer
 from engine.files.store import Area, ContentId
 from engine.model.jobs.job import Job
 from engine.model.runs.working_folder import Commits
@@ -43,21 +42,15 @@ class UpstreamFolders:
         lenders = [each for each in self._upstream_jobs(job) if await self._shares_code(job, each)]
         if not lenders:
             return commits
-        own = (await self._folders.state(job.id, commits)).with_barriers()
-        earlier = {each.name: self._upstream_names(each) for each in lenders}
+        own = await self._folders.state(job.id, commits)
         lent: Layer = {}
         for lender in lenders:
             state = await self._folders.state(lender.id, self._node.view.folder_commits(lender.id))
-            for path, stored in state.with_barriers().items():
+            for path, stored in state.items():
                 # The job's own change to the file must succeed its own last version.
                 version = own[path].version if path in own else ""
                 entry = structs.replace(stored, upstream=lender.name, version=version)
-                if not _is_lent(path, entry):
-                    continue
-                if path in lent and _is_contested(path, entry, lent[path], earlier):
-                    entry = barrier(path, [entry, lent[path]])
-                    lent[path] = structs.replace(entry, upstream=lender.name, version=version)
-                elif _wins(job, path, entry, lent.get(path, own.get(path))):
+                if _is_lent(path, entry) and _wins(job, path, entry, lent.get(path, own.get(path))):
                     lent[path] = entry
         if not lent:
             return commits
@@ -68,11 +61,7 @@ class UpstreamFolders:
             layer = await asyncio.to_thread(self._store_layer, job.id, lent, paths)
         except OSError as error:
             raise ChronosError(f"its upstream jobs' files cannot be provided: {error}") from error
-        last = commits[-1] if commits else ()  # a further commit would free its contested names
-        return *commits[:-1], (*last, layer)
-
-    def _upstream_names(self, job: Job) -> set[str]:
-        return {upstream.name for upstream in self._upstream_jobs(job)}
+        return *commits, (layer,)
 
     def _upstream_jobs(self, job: Job) -> list[Job]:
         """Return the jobs of its namespace that lead to a job and have files, in a fixed order."""
@@ -117,24 +106,11 @@ def _is_lent(path: str, entry: Entry) -> bool:
     return entry.digest != entry.code_digest and not is_replaceable(path)
 
 
-def _is_contested(path: str, entry: Entry, other: Entry, earlier: Mapping[str, set[str]]) -> bool:
-    """Return whether two jobs have different renderings of one name, and neither follows the other.
-
-    `earlier` has the names of the jobs that each job follows.
-    """
-    if not is_replaceable(path) or Kind.DELETED in (entry.kind, other.kind):
-        return False
-    first, second = entry.upstream, other.upstream
-    return not (_is_equal(entry, other) or first in earlier[second] or second in earlier[first])
-
-
-def _is_equal(entry: Entry, other: Entry) -> bool:
-    return (entry.kind, entry.digest, entry.target) == (other.kind, other.digest, other.target)
-
-
 def _wins(job: Job, path: str, entry: Entry, other: Entry | None) -> bool:
     """Return whether an upstream entry takes the place of another job's, or refuse to choose."""
-    if other is None or _is_equal(entry, other):
+    if other is None:
+        return True
+    if (entry.kind, entry.digest, entry.target) == (other.kind, other.digest, other.target):
         return True
     if is_replaceable(path) or Kind.DELETED in (entry.kind, other.kind):
         return entry.modified_ns > other.modified_ns

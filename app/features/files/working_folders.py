@@ -22,7 +22,6 @@ from engine.files.folder_layers import (
     PACK_BYTES,
     Kind,
     Layer,
-    Merged,
     Packer,
     as_first_layer,
     content_of,
@@ -58,7 +57,7 @@ class WorkingFolders:
         path = await self.path(job_id, digest)
         return await asyncio.to_thread(lambda: decode_layer(path.read_bytes()))
 
-    async def state(self, job_id: JobId, commits: Commits) -> Merged:
+    async def state(self, job_id: JobId, commits: Commits) -> Layer:
         async def read(digest: str) -> bytes:
             return await asyncio.to_thread((await self.path(job_id, digest)).read_bytes)
 
@@ -98,7 +97,7 @@ class WorkingFolders:
 
         Without a repack, the bytes of a small file stay in the pack that it shares with others.
         """
-        layer = as_first_layer((await self.state(job_id, commits)).entries)
+        layer = as_first_layer(await self.state(job_id, commits))
         for path in left_out:
             layer.pop(path, None)
         packs = {entry.pack for entry in layer.values() if entry.pack and entry.size}
@@ -120,7 +119,7 @@ class WorkingFolders:
 
         def read() -> list[str]:
             with open_archive(self._store.path(code)) as archive:
-                return FolderStart(archive, Merged(deletions), job.name).deleted
+                return FolderStart(archive, deletions, job.name).deleted
 
         return await asyncio.to_thread(read)
 

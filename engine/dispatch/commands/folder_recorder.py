@@ -290,9 +290,13 @@ class FolderRecorder:
             layer=self._save([encode_layer(self._layer)]),
             size_bytes=sum(entry.size for entry in self._layer.values()),
             replaced=tuple(replaced.values()),
-            created=tuple(created.values()),
+            created={key: _content_number(self._layer[path]) for path, key in created.items()},
             names={fingerprints[path]: path for path in largest},
         )
+
+
+def _content_number(entry: Entry) -> int:
+    return int(entry.version[:12], 16)
 
 
 def _fingerprint(path: str, entry: Entry) -> int:

@@ -10,7 +10,7 @@ from engine.core.english import abridged_list
 from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import CodeArchive, Member
 from engine.files.folder_contents import folders_above, is_replaceable
-from engine.files.folder_layers import Entry, Kind, Layer, Merged, is_barrier
+from engine.files.folder_layers import Entry, Kind, Layer
 
 NAMES_SHOWN = 3
 
@@ -34,10 +34,10 @@ class FolderStart:
         Refused: the code would replace data that runs have written.
     """
 
-    def __init__(self, archive: CodeArchive, merged: Merged, job: str):
+    def __init__(self, archive: CodeArchive, entries: Layer, job: str):
         self._job = job
         self._archive = archive
-        self.entries = merged.with_barriers()
+        self.entries = entries
         code_folders = {folder for path in archive.members for folder in folders_above(path)}
         self._superseded = [
             path
@@ -108,12 +108,6 @@ class FolderStart:
         if names := abridged_list(self.deleted, NAMES_SHOWN):
             restore = f"chronosctl job folder {shlex.quote(self._job)} FILE --clear"
             yield f"[earlier work has deleted {names} from the code; {restore} brings one back]"
-        contested = [path for path, entry in self.stored.items() if is_barrier(path, entry)]
-        if names := abridged_list(sorted(contested), NAMES_SHOWN):
-            yield (
-                f"[{names} cannot be opened, because parallel work created several files of that "
-                "name; to pass them on, give each its own name, or set parallel: 1]"
-            )
         lenders = {entry.upstream for entry in self.stored.values() if entry.upstream}
         if names := abridged_list(sorted(lenders), NAMES_SHOWN):
             yield f"[the working folder also has the files of {names}]"

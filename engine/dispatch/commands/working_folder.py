@@ -20,7 +20,7 @@ from engine.dispatch.commands.launch import Account
 from engine.dispatch.commands.work_area import hand_over
 from engine.files.code_archive import open_archive
 from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above
-from engine.files.folder_layers import Entry, Kind, Layer, Merged, read_state
+from engine.files.folder_layers import Entry, Kind, Layer, read_state
 from engine.files.store import SaveContent
 from engine.model.runs.working_folder import Commits
 
@@ -88,7 +88,7 @@ class WorkingFolder:
         return start
 
     def _unpack(
-        self, archive_path: Path, code_us: Instant, merged: Merged, account: Account
+        self, archive_path: Path, code_us: Instant, merged: Layer, account: Account
     ) -> FolderStart:
         with open_archive(archive_path) as archive:
             start = FolderStart(archive, merged, self._job)
@@ -163,7 +163,7 @@ class WorkingFolder:
         if not changed and expected == statuses.keys():  # most runs leave nothing
             return RecordedFolder(None, [])
         with open_archive(Path(baseline.archive)) as archive:
-            start = FolderStart(archive, Merged(baseline.entries), self._job)
+            start = FolderStart(archive, baseline.entries, self._job)
             recorder = FolderRecorder(start, secrets, save, is_shared=is_shared)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})

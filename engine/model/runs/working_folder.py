@@ -28,7 +28,7 @@ class FolderChanges(Value, frozen=True, kw_only=True):
         layer: the hash of the list of changes.
         size_bytes: the total size of the changed files.
         replaced: the fingerprints of the files that it changed or deleted, and of new databases.
-        created: the fingerprints of its other new files.
+        created: the fingerprints of its other new files, each with a number for its content.
         names: the paths of the largest of all these, by fingerprint, for messages.
         merged: the job's earlier commits as one layer, which the recording node has prepared.
     """
@@ -36,7 +36,7 @@ class FolderChanges(Value, frozen=True, kw_only=True):
     layer: str
     size_bytes: int = 0
     replaced: tuple[int, ...] = ()
-    created: tuple[int, ...] = ()
+    created: dict[int, int] = field(default_factory=dict)
     names: dict[int, str] = field(default_factory=dict)
     merged: MergedCommits | None = None
 

@@ -46,15 +46,18 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
     if not step:  # another run may have ended since the steps did
         changes += [layer.changes for layer in run.successes()]
     error = ""
-    if name := _first_conflict(changes, run.taken, with_created=True):
+    if name := _first_conflict(changes, run.taken):
         error = (
             f"another run changed {name} in the working folder at the same time, so this run's "
             "changes were not kept; run it again, and set concurrency: queue or fresh: true"
         )
-    elif step and (name := _first_conflict(changes, run.replaced, with_created=False)):
+    elif step and (
+        name := _first_conflict(changes, _parallel_changes(state, execution, run, result))
+    ):
         error = (
             f"a parallel step changed {name} in the working folder too; order the steps, set "
-            "parallel: 1 on a fan-out, give each its own file, or set fresh: true"
+            "parallel: 1 on a fan-out, give each its own file, delete it at the step's end, or "
+            "set fresh: true"
         )
     if not error:
         return result
@@ -69,13 +72,34 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
     )
 
 
-def _first_conflict(
-    all_changes: Iterable[FolderChanges], others: Container[int], *, with_created: bool
-) -> str:
+def _parallel_changes(
+    state: State, execution: Execution, run: RunFolder, result: AttemptResult
+) -> set[int]:
+    """Return the fingerprints of a step's attempt that clash with steps which it has not seen."""
+    if result.folder is UNSET:
+        return set()
+    clashes = {key for key in result.folder.replaced if key in run.replaced}
+    others = {
+        key: creator
+        for key, content in result.folder.created.items()
+        if (creator := run.creators.get(key)) and creator.content != content
+    }
+    run_id, step = owner_of(execution)
+    if others and (workflow_run := state.executions.get(run_id)):
+        # A step may create a file again that an earlier one has created, and another has deleted.
+        seen = graph_of(state.dispatched_version(workflow_run)).seen_by(step)
+        clashes.update(
+            key
+            for key, creator in others.items()
+            if creator.step not in seen or creator.ended_us > execution.attempt_started_us
+        )
+    return clashes
+
+
+def _first_conflict(all_changes: Iterable[FolderChanges], others: Container[int]) -> str:
     """Return the name of a file whose version others have replaced too, or ""."""
     for changes in all_changes:
-        own = changes.fingerprints if with_created else changes.replaced
-        if shared := {fingerprint for fingerprint in own if fingerprint in others}:
+        if shared := {key for key in changes.fingerprints if key in others}:
             names = (name for fingerprint, name in changes.names.items() if fingerprint in shared)
             return min(names, default="a file")
     return ""

@@ -10,7 +10,7 @@ from engine.model.runs.working_folder import Commits
 from engine.model.workflows.workflow import graph_of, workflow_id
 from engine.state.rules.working_folders import owner_of
 from engine.state.view.position import BaseView
-from engine.state.working_folders import DELETED_JOB_US, starting_from
+from engine.state.working_folders import DELETED_JOB_US
 
 
 class WorkingFolderView(BaseView):
@@ -41,9 +41,9 @@ class WorkingFolderView(BaseView):
                 return ()
             run, workflow_run = folder.open.get(run_id), state.executions.get(run_id)
             if run is None or workflow_run is None:
-                return starting_from(folder.commits)
+                return folder.commits
             if not step:
-                return starting_from(run.base)
+                return run.base
             graph = graph_of(state.dispatched_version(workflow_run))
             return run.commits_before(graph, step, execution.attempt_started_us)
 

@@ -159,14 +159,18 @@ def test_overlapping_runs_do_not_undo_each_other(project, tmp_path):
 
 
 def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(project):
-    steps = {"a": "echo a > tmp; touch a", "b": "echo b > tmp; touch b", "end": "ls > seen"}
+    steps = {"a": "touch a flag", "b": "touch b flag", "end": "ls > seen"}
     project.apply(workflow("apart-steps", "a>end", "b>end", **steps))
     for _ in range(2):
         project.succeed("apart-steps")
-    assert stored(project, "apart-steps", "seen").split() == ["README", "a", "b", "seen", "tmp"]
-    assert sorted(stored(project, "apart-steps", f"tmp/{n}") for n in (1, 2)) == ["a\n", "b\n"]
-    project.apply(workflow("joined", "a>end", "b>end", **steps | {"end": "cat t*"}))
-    assert project.run("joined")["status"] == "failed"
+    assert stored(project, "apart-steps", "seen").split() == ["README", "a", "b", "flag", "seen"]
+
+    project.apply(workflow("new", a="echo a >> sent", b="echo b >> sent"))
+    assert "a parallel step changed sent" in project.run("new")["error"]
+    in_turn = {"a": "echo a > tmp", "b": "rm tmp", "c": "echo c > tmp"}
+    project.apply(workflow("again", "a>b", "b>c", **in_turn))
+    project.succeed("again")
+    assert stored(project, "again", "tmp") == "c\n"
 
     project.apply(workflow("clash", a="echo a >> README", b="echo b >> README"))
     assert "a parallel step changed README" in project.run("clash")["error"]

@@ -16,7 +16,6 @@ from engine.dispatch.commands.work_area import WorkArea
 from engine.dispatch.commands.workspace import Workspaces
 from engine.files.code_archive import NewMember, write_archive
 from engine.files.store import Area, ContentId, ContentStore
-from engine.state.working_folders import starting_from
 from tests.kit.commands import ALL, WatchedLog, unrelated_order
 
 SHOW = "find . -mindepth 1 | sort | tr '\\n' ' '"
@@ -157,31 +156,10 @@ async def test_new_code_never_replaces_data(machine, name):
     assert await machine.output(f"cat {name}") == "rows"
 
 
-async def parallel_layers(machine):
-    lines = [f"echo {step} > out.csv; echo same > flag; touch {step}" for step in "abc"]
-    return tuple([(await machine.run(line, ())).folder.layer for line in lines])
-
-
-async def test_new_files_of_one_name_stay_with_their_steps(machine):
-    layers = await parallel_layers(machine)
-    assert await machine.output("cat out.csv", (layers[:1],)) == "a"
-    joined = await machine.run("cat a b c flag", (layers,))
-    assert (joined.output, joined.report.warnings, joined.folder) == ("same\n", (), None)
-    assert await machine.output(SHOW, starting_from((layers,))) == "./a ./b ./c ./flag ./main.sh"
-
-
-@pytest.mark.parametrize("line", ["cat out.csv", "cat *.csv", "echo x >> out.csv"])
-async def test_a_step_that_follows_several_cannot_open_their_file(machine, line):
-    assert (await machine.run(line, (await parallel_layers(machine),))).exit_status == 1
-    assert "give each its own name" in "".join(machine.notices)
-
-
-async def test_a_contested_name_is_free_once_its_files_are_deleted(machine):
-    layers = await parallel_layers(machine)
-    anew = (await machine.run("rm out.csv; echo d > out.csv", (layers,))).folder.layer
-    assert await machine.output("cat out.csv", ((*layers, anew),)) == "d"
-    tidied = [(await machine.run("rm out.csv", ((each,),))).folder.layer for each in layers]
-    assert "out.csv" not in await machine.output(SHOW, ((*layers, *tidied),))
+async def test_a_change_survives_a_parallel_step_that_created_the_same_file(machine):
+    first, second = [(await machine.run("echo same > flag", ())).folder.layer for _ in "ab"]
+    changed = (await machine.run("echo more >> flag", ((first,),))).folder.layer
+    assert await machine.output("cat flag", ((first, changed, second),)) == "same\nmore"
 
 
 async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_path):
