@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, NamedTuple
 from app.writes.gate import Gate
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
-from app.writes.renames import former_name, job_for, refuse_undeclared_rename
+from app.writes.renames import check_id_is_unused, former_name, job_for, refuse_undeclared_rename
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.model.jobs.dependencies import (
@@ -110,6 +110,7 @@ async def plan_jobs(
         options: dict[str, Any] = {"actor": actor, "request_id": f"dry:{index}", "dry_run": True}
         try:
             if before is None:
+                check_id_is_unused(gate.view, document)
                 (after,) = await gate.jobs.create([document], **options)
                 if is_whole:
                     refuse_undeclared_rename(gate.view, document, after.spec, claims)

@@ -23,7 +23,6 @@ from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
 from app.writes.renames import (
-    check_id_is_unused,
     check_not_renamed,
     check_rename_has_effect,
     with_renamed_dependents,
@@ -509,7 +508,6 @@ class Jobs:
                     spec = structs.replace(spec, written=identity.written)
                 else:
                     spec = scoped_job(self._view, spec, None, actor, document)
-                    check_id_is_unused(self._view, document)
                     check_ignored_fields(document, spec, restores.kept if restores else None)
                     check_request(spec)
                     kept = restores.kept if restores else None
