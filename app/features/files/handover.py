@@ -36,25 +36,39 @@ class FileHandover:
         """By node, the latest request to fetch content. Its result is the error, if any."""
 
     async def check_removal(self, address: str) -> None:
-        """Check that the member at a Raft address can leave. One that does not respond can.
+        """Check that the member at a Raft address can leave. A stopped one can.
 
         Raises:
-            Refused: fewer than a majority of the remaining voters have some of its content.
+            Refused: too few of the remaining voters have some of its content, or a running node
+                does not say what it has.
         """
         membership = self._node.replication.raft.membership
         leaving = membership.find(address)
-        remaining = [each.name for each in membership.members if each.is_voter and each != leaving]
-        if leaving is None or await self._stored_on(leaving.name, ()) is None:
+        if leaving is None or not self._is_running(leaving.name):
             return
-        contents = await self._stored_on(leaving.name, await self._needed_content()) or set()
-        if not (lacking := await self._lacking(contents, remaining)):
+        remaining = [
+            member.name
+            for member in membership.members
+            if member.is_voter and member != leaving and self._is_running(member.name)
+        ]
+        if not (contents := await self._stored_on(leaving.name, await self._needed_content())):
+            return
+        if not remaining:
+            raise Refused("CONFLICT", f"no other node is running to take {leaving.name}'s files")
+        voter_count = len(membership.voters - {address})
+        required = min(voter_count // 2 + 1, len(remaining))
+        if not (lacking := await self._lacking(contents, remaining, required)):
             return
         errors = await self._copy(lacking)
-        if lacking := await self._lacking(contents, remaining):
+        if lacking := await self._lacking(contents, remaining, required):
             count = counted(len(set().union(*lacking.values())), "file")
             reason = f"{leaving.name} has {count} that too few of the other nodes have"
             hint = "; ".join(errors) or "they are being copied, so repeat the request"
             raise Refused("CONFLICT", reason, (Problem("files", reason, hint),))
+
+    def _is_running(self, name: str) -> bool:
+        peers = self._node.replication.raft.status().peers
+        return name == self._node.id or any(peer.connected for peer in peers if peer.name == name)
 
     async def _needed_content(self) -> set[ContentId]:
         node = self._node
@@ -66,13 +80,11 @@ class FileHandover:
         return code.union(results, *filter(None, folders.values()))
 
     async def _lacking(
-        self, contents: set[ContentId], remaining: Collection[str]
+        self, contents: set[ContentId], nodes: Collection[str], required: int
     ) -> dict[str, set[ContentId]]:
-        """Return, by responding node, what it lacks of the content that has too few copies."""
-        found = {name: await self._stored_on(name, contents) for name in remaining if contents}
-        stored = {name: held for name, held in found.items() if held is not None}
+        """Return, by node, what it lacks of the content with fewer than the required copies."""
+        stored = {name: await self._stored_on(name, contents) for name in nodes}
         copies = Counter(content for held in stored.values() for content in held)
-        required = min(len(remaining) // 2 + 1, len(stored))
         scarce = {content for content in contents if copies[content] < required}
         scarce -= await self._archived(scarce)
         return {name: scarce - held for name, held in stored.items() if scarce - held}
@@ -87,27 +99,36 @@ class FileHandover:
                     archived |= await archive.stored_among(results)
         return archived
 
-    async def _stored_on(self, name: str, contents: Collection[ContentId]) -> set[ContentId] | None:
-        """Return those of some contents that a node has, or None if it does not respond."""
+    async def _stored_on(self, name: str, contents: Collection[ContentId]) -> set[ContentId]:
+        """Return those of some contents that a running node has, or raise `Refused`."""
         node = self._node
+        if not contents:
+            return set()
         if name == node.id:
             return await asyncio.to_thread(set, filter(node.dispatch.contents.has, contents))
-        with suppress(httpx.HTTPError, msgspec.DecodeError):
-            if url := self._url_of(name):
-                return await node.get(LostResults).stored_on(url, [*contents])
-        return None
+        try:
+            return await node.get(LostResults).stored_on(self._url_of(name), [*contents])
+        except (httpx.HTTPError, msgspec.DecodeError) as error:
+            reason = f"{name} is running, but did not list its files: {error}"
+            hint = f"repeat the request, or check that {name} is upgraded and its API is reachable"
+            raise Refused("CONFLICT", reason, (Problem("node", reason, hint),)) from error
 
     async def _copy(self, lacking: Mapping[str, set[ContentId]]) -> list[str]:
-        """Have nodes fetch content, wait briefly, and return the errors so far."""
+        """Have nodes fetch content, wait briefly, and return the errors of the copies that ended.
+
+        A copy that ends after this request reports its error to the next one.
+        """
         for name, contents in lacking.items():
-            if name not in self._copies or self._copies[name].done():
+            if name not in self._copies:
                 self._copies[name] = asyncio.create_task(self._copy_to(name, sorted(contents)))
-        done, _ = await asyncio.wait([self._copies[name] for name in lacking], timeout=COPY_WAIT_S)
-        return sorted(filter(None, (copy.result() for copy in done)))
+        await asyncio.wait([self._copies[name] for name in lacking], timeout=COPY_WAIT_S)
+        ended = [name for name, copy in self._copies.items() if copy.done()]
+        return sorted(filter(None, [self._copies.pop(name).result() for name in ended]))
 
     async def _copy_to(self, name: str, contents: list[ContentId]) -> str:
-        if url := self._url_of(name):
-            failure = await self._node.get(MajorityCopier).request_copy(name, url, contents)
+        if name != self._node.id:
+            copier = self._node.get(MajorityCopier)
+            failure = await copier.request_copy(name, self._url_of(name), contents)
             return failure.reason if failure else ""
         try:
             for content in contents:
@@ -117,5 +138,5 @@ class FileHandover:
         return ""
 
     def _url_of(self, name: str) -> str:
-        """Return the base URL of another node, or "" for this one or one that is unknown."""
+        """Return the base URL of another node, or "" if it has not registered."""
         return next((url for member, url in self._node.peers.members() if member.node == name), "")

@@ -57,9 +57,9 @@ class LostResults(LostFiles):
         return files
 
     async def stored_on(self, url: str, files: list[ContentId]) -> set[ContentId]:
-        """Return those of some files that another node has. It is called even for none."""
+        """Return those of some files that another node has."""
         tokens, stored = self._node.peer_tokens, set[ContentId]()
-        for start in range(0, len(files) or 1, PAGE_FILES):
+        for start in range(0, len(files), PAGE_FILES):
             body = msgspec.json.encode(
                 CopyRequest(self._node.id, files[start : start + PAGE_FILES])
             )

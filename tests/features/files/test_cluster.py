@@ -1,6 +1,7 @@
 """Jobs with code and files on real nodes and workers, judged by what their commands received."""
 
 import json
+import resource
 import shutil
 import subprocess
 import sys
@@ -349,6 +350,15 @@ def test_a_node_hands_over_its_files_before_it_is_removed(tmp_path):
         remaining = [node for node in nodes.nodes if node is not leaving]
         for node in remaining:
             copies(node)[0].unlink()
+
+        # Without file descriptors, it keeps its Raft connections but accepts no request.
+        limits = resource.prlimit(leaving.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(leaving.pid, resource.RLIMIT_NOFILE, (10, limits[1]))
+        url = f"{project.node.url}/api/v1/cluster/members/{leaving.name}"
+        refusal = HTTP.delete(url, timeout=60)
+        resource.prlimit(leaving.pid, resource.RLIMIT_NOFILE, limits)
+        assert f"{leaving.name} is running, but did not list its files" in refusal.text
+
         project.ctl("cluster", "leave", leaving.name)
         leaving.kill()
         assert all(map(copies, remaining))
