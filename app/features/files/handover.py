@@ -109,7 +109,7 @@ class FileHandover:
         try:
             return await node.get(LostResults).stored_on(self._url_of(name), [*contents])
         except (httpx.HTTPError, msgspec.DecodeError) as error:
-            reason = f"{name} is running, but did not list its files: {error}"
+            reason = f"{name} is running, but did not list its files: {error!r}"
             hint = f"repeat the request, or check that {name} is upgraded and its API is reachable"
             raise Refused("CONFLICT", reason, (Problem("node", reason, hint),)) from error
 
