@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from enum import StrEnum
+from pathlib import Path
 from typing import Final
 
 import msgspec
@@ -19,7 +20,7 @@ from engine.core.errors import CorruptData
 from engine.core.value import Value
 from engine.files.folder_contents import is_log
 from engine.files.names import name_problem
-from engine.files.store import SaveContent
+from engine.files.store import CHUNK_BYTES, SaveContent
 from engine.model.jobs.code import DIGEST
 from engine.model.runs.working_folder import Commits
 
@@ -36,6 +37,22 @@ class Kind(StrEnum):
     DELETED = "deleted"
 
 
+class Part(Value, frozen=True):
+    """Consecutive bytes of a file, which have the hash `digest` and lie in some stored content."""
+
+    content: str
+    offset: int
+    size: int
+    digest: str
+
+    def chunks(self, content_path: Path) -> Iterator[bytes]:
+        """Yield the bytes, given the file with the content. It blocks."""
+        with content_path.open("rb") as file:
+            file.seek(self.offset)
+            for start in range(0, self.size, CHUNK_BYTES):
+                yield file.read(min(CHUNK_BYTES, self.size - start))
+
+
 class Entry(Value, frozen=True, kw_only=True):
     """The state of one path.
 
@@ -47,6 +64,10 @@ class Entry(Value, frozen=True, kw_only=True):
         target: what a link leads to.
         code_digest: the hash of the file that the job's code had at this path, if it had one.
         upstream: the name of the job that lends the file, if it is not the job's own.
+        found_size: how much of a log the attempt found and left as it was.
+        added_digest: the hash of the rest of such a log.
+        joined: the parts of a log to which attempts have added side by side. `digest` is then
+            derived from their hashes.
     """
 
     kind: Kind
@@ -61,11 +82,21 @@ class Entry(Value, frozen=True, kw_only=True):
     target: str = ""
     code_digest: str = ""
     upstream: str = ""
+    found_size: int = 0
+    added_digest: str = ""
+    joined: tuple[Part, ...] = ()
 
     @property
-    def content(self) -> str:
-        """The hash of the stored content that has the file's bytes, or "" if there are none."""
-        return (self.pack or self.digest) if self.size else ""
+    def parts(self) -> tuple[Part, ...]:
+        """The stored parts of the file. An empty one has none."""
+        if self.joined or not self.size:
+            return self.joined
+        return (Part(self.pack or self.digest, self.offset, self.size, self.digest),)
+
+    def chunks(self, paths: Mapping[str, Path]) -> Iterator[bytes]:
+        """Yield the file's bytes, given the path of each part's content. It blocks."""
+        for part in self.parts:
+            yield from part.chunks(paths[part.content])
 
     def succeeding(self, earlier: Entry | None) -> Entry:
         """Return this entry as the next version of its path."""
@@ -89,22 +120,27 @@ def decode_layer(data: bytes) -> Layer:
     except msgspec.DecodeError as error:
         raise CorruptData(f"the list of the working folder's files is damaged: {error}") from None
     for path, entry in layer.items():
-        has_valid_content = not entry.size or DIGEST.fullmatch(entry.content)
-        if name_problem(path) or not has_valid_content or min(entry.size, entry.offset) < 0:
+        if name_problem(path) or not _has_valid_parts(entry):
             raise CorruptData(f"the working folder has an invalid entry for {path[:100]!r}")
     return layer
 
 
+def _has_valid_parts(entry: Entry) -> bool:
+    return 0 <= entry.found_size <= entry.size and all(
+        DIGEST.fullmatch(part.content) and min(part.offset, part.size) >= 0 for part in entry.parts
+    )
+
+
 def content_of(layer: Layer) -> set[str]:
     """Return the hashes of the files and packs to which a layer refers."""
-    return {entry.content for entry in layer.values() if entry.content}
+    return {part.content for entry in layer.values() for part in entry.parts}
 
 
 def merge(commits: Iterable[Iterable[Layer]]) -> Layer:
     """Apply the layers of each commit in turn.
 
-    The state machine records no two changes of the same file's version, unless the file is a log,
-    or both steps have created it with the same content.
+    The state machine records no two changes of the same file's version, unless both steps have
+    created it with the same content, or it is a log, which gets the lines of both.
     """
     entries: Layer = {}
     for layers in commits:
@@ -130,18 +166,34 @@ def _apply(entries: Layer, path: str, entry: Entry) -> None:
     elif entry.replaces == entry.version:  # a new time gives way to another step's real change
         if current and current.version == entry.version:
             entries[path] = entry
-    elif _repeats_a_creation(path, entry, current):
-        return
+    elif current and current.version != entry.replaces:
+        entries[path] = _after_unseen_change(path, entry, current)
     elif entry.kind is Kind.DELETED and not entry.code_digest:  # there is nothing left to hide
         entries.pop(path, None)
     else:
         entries[path] = entry
 
 
-def _repeats_a_creation(path: str, entry: Entry, current: Entry | None) -> bool:
-    """Return whether a parallel step has created the same file, and a later one has changed it."""
-    is_unseen = current is not None and current.version not in (entry.replaces, entry.version)
-    return is_unseen and not is_log(path)
+def _after_unseen_change(path: str, entry: Entry, current: Entry) -> Entry:
+    """Return the state of a path that an attempt has changed without seeing its `current` one."""
+    if not is_log(path):  # both have created the same file, which may have changed since
+        return current
+    if entry.kind is not Kind.FILE or current.kind is not Kind.FILE:
+        return entry
+    added = entry.parts
+    if entry.found_size:
+        offset, size = entry.offset + entry.found_size, entry.size - entry.found_size
+        added = (Part(added[0].content, offset, size, entry.added_digest),) if size else ()
+    joined = Entry(
+        kind=Kind.FILE,
+        mode=entry.mode,
+        modified_ns=max(current.modified_ns, entry.modified_ns),
+        size=current.size + sum(part.size for part in added),
+        digest=hashlib.sha256(f"{current.digest}{entry.digest}".encode()).hexdigest(),
+        code_digest=entry.code_digest,
+        joined=current.parts + added,
+    )
+    return joined.succeeding(current)
 
 
 def as_first_layer(entries: Mapping[str, Entry]) -> Layer:

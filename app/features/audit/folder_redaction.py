@@ -23,7 +23,7 @@ from app.writes.refused import Refused
 from engine.core.errors import ChronosError
 from engine.core.ids import JobId, new_request_id
 from engine.files.folder_contents import is_log
-from engine.files.folder_layers import Entry, Kind, Layer
+from engine.files.folder_layers import Entry, Kind, Layer, content_of
 from engine.files.unpacking.unpacker import Unpacker
 from engine.model.runs.redaction import Replacer
 from engine.model.runs.working_folder import Commits
@@ -97,9 +97,8 @@ class FolderRedaction:
 
     async def _search(self, job_id: JobId, entries: Layer) -> dict[str, FileVerdict]:
         """Return the files that have the text, also in their path, or cannot be searched."""
-        files = {name: entry for name, entry in entries.items() if entry.content}
-        contents = {entry.content for entry in files.values()}
-        paths = {content: await self._folders.path(job_id, content) for content in contents}
+        files = {name: entry for name, entry in entries.items() if entry.size}
+        paths = await self._folders.paths(job_id, content_of(files))
         await asyncio.to_thread(self._judge_all, files.values(), paths)
         verdicts = {name: self._verdicts[entry.digest] for name, entry in files.items()}
         for name, entry in entries.items():
@@ -112,10 +111,11 @@ class FolderRedaction:
             for entry in entries:
                 if entry.digest in self._verdicts:
                     continue
-                path = paths[entry.content]
-                if entry.pack:  # a format is recognized by the first bytes of a file of its own
-                    with path.open("rb") as pack:
-                        pack.seek(entry.offset)
-                        path = Path(scratch.name)
-                        path.write_bytes(pack.read(entry.size))
+                # A format is recognized by the first bytes of a file of its own.
+                if entry.pack or entry.joined:
+                    path = Path(scratch.name)
+                    with path.open("wb") as file:
+                        file.writelines(entry.chunks(paths))
+                else:
+                    path = paths[entry.digest]
                 self._verdicts[entry.digest] = judge_file(path, self._replacer, unpacker)

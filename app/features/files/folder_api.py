@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from pathlib import Path
 from typing import Annotated
 
 from fastapi import Depends, Query
@@ -24,8 +22,7 @@ from app.features.files.working_folders import WorkingFolders
 from app.writes.job_refs import lookup_job
 from engine.core.clock import rfc3339
 from engine.core.ids import qualified_ref
-from engine.files.folder_layers import Entry, Kind, Layer
-from engine.files.store import CHUNK_BYTES
+from engine.files.folder_layers import Kind, Layer, content_of
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
@@ -92,6 +89,7 @@ async def read_working_folder(
     responses=DOWNLOAD | errors(400, 404, 503),
     dependencies=_READ,
 )
+@needs("job:update")  # unlike results, these files may have a token that a program has saved
 async def download_folder_file(
     request: Request,
     ref: str,
@@ -100,26 +98,17 @@ async def download_folder_file(
     before: Before = False,
 ) -> Response:
     """Download a file of a job's working folder."""
-    job = _job(request, ref)
+    job = _job(request, ref, "job:update")
     entry = (await _entries(request, job, run, before=before)).get(name)
     if entry is None or entry.kind is not Kind.FILE:
         raise not_found("file", name, "list the working folder to see its files")
     headers = {"Content-Disposition": "attachment", "Content-Length": str(entry.size)}
-    chunks: Iterator[bytes] = iter(())
-    if entry.content:
-        try:
-            path = await node_of(request).get(WorkingFolders).path(job.id, entry.content)
-        except ContentGone as error:
-            raise Refusal("NOT_FOUND", f"the file {name} is lost: {error}") from None
-        chunks = _chunks(path, entry)
+    try:
+        paths = await node_of(request).get(WorkingFolders).paths(job.id, content_of({name: entry}))
+    except ContentGone as error:
+        raise Refusal("NOT_FOUND", f"the file {name} is lost: {error}") from None
+    chunks = entry.chunks(paths)
     return StreamingResponse(chunks, media_type=BINARY, headers=DOWNLOAD_HEADERS | headers)
-
-
-def _chunks(path: Path, entry: Entry) -> Iterator[bytes]:
-    with path.open("rb") as file:
-        file.seek(entry.offset)
-        for start in range(0, entry.size, CHUNK_BYTES):
-            yield file.read(min(CHUNK_BYTES, entry.size - start))
 
 
 @router.delete("/{ref:jobref}/folder", responses=errors(400, 404, 409, 503))

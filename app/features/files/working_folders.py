@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 import structlog
+from msgspec import structs
 
 from app.features.files.copier import ContentCopier
 from app.node.context import NodeContext
@@ -52,6 +53,9 @@ class WorkingFolders:
         content = ContentId(Area.FOLDERS, job_id, digest)
         await self._copier.fetch(content)
         return self._store.path(content)
+
+    async def paths(self, job_id: JobId, digests: Iterable[str]) -> dict[str, Path]:
+        return {digest: await self.path(job_id, digest) for digest in digests}
 
     async def layer(self, job_id: JobId, digest: str) -> Layer:
         path = await self.path(job_id, digest)
@@ -100,8 +104,8 @@ class WorkingFolders:
         layer = as_first_layer(await self.state(job_id, commits))
         for path in left_out:
             layer.pop(path, None)
-        packs = {entry.pack for entry in layer.values() if entry.pack and entry.size}
-        paths = {pack: await self.path(job_id, pack) for pack in packs}
+        in_parts = {path: entry for path, entry in layer.items() if entry.pack or entry.joined}
+        paths = await self.paths(job_id, content_of(in_parts))
         digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths, always_repacks)
         return MergedCommits(commits=commits, layer=digest)
 
@@ -141,21 +145,23 @@ class WorkingFolders:
             raise InvalidDocument([Problem("code", str(refusal))]) from None
 
     def _store_merged(
-        self, job_id: JobId, layer: Layer, packs: dict[str, Path], always_repacks: bool
+        self, job_id: JobId, layer: Layer, paths: dict[str, Path], always_repacks: bool
     ) -> str:
         def save(chunks: Iterable[bytes]) -> str:
             return self._store.add(Area.FOLDERS, job_id, chunks).digest
 
+        for path, entry in layer.items():
+            if entry.joined:
+                layer[path] = structs.replace(entry, digest=save(entry.chunks(paths)), joined=())
         packed = {path: entry for path, entry in layer.items() if entry.pack and entry.size}
+        packs = content_of(packed)
         used_bytes = sum(entry.size for entry in packed.values())
-        unused_bytes = sum(path.stat().st_size for path in packs.values()) - used_bytes
+        unused_bytes = sum(paths[pack].stat().st_size for pack in packs) - used_bytes
         is_scattered = len(packs) > SPARE_PACKS + used_bytes // PACK_BYTES
         if always_repacks or is_scattered or unused_bytes > max(used_bytes, PACK_BYTES):
             packer = Packer(layer, save)
             for path, entry in sorted(packed.items()):
-                with packs[entry.pack].open("rb") as pack:
-                    pack.seek(entry.offset)
-                    packer.add(path, pack.read(entry.size))
+                packer.add(path, b"".join(entry.chunks(paths)))
             packer.flush()
         return save([encode_layer(layer)])
 

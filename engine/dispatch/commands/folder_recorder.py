@@ -27,7 +27,7 @@ from engine.files.folder_contents import (
 )
 from engine.files.folder_layers import SMALL_BYTES, Entry, Kind, Layer, Packer, encode_layer
 from engine.files.names import name_problem, printable
-from engine.files.store import SaveContent, chunks_of
+from engine.files.store import CHUNK_BYTES, SaveContent, chunks_of
 from engine.model.runs.working_folder import FolderChanges
 
 NAMES_MAX: Final = 20
@@ -138,6 +138,9 @@ class FolderRecorder:
 
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
+        if is_log(path) and (found_size := self._unchanged_size(path, file)):
+            added_digest = _digest_of(file, size - found_size)
+            entry = structs.replace(entry, found_size=found_size, added_digest=added_digest)
         file.seek(0)
         if size >= SMALL_BYTES:
             digest = self._save(chunks_of(file))
@@ -156,18 +159,21 @@ class FolderRecorder:
         return entry.mode if entry and entry.kind is Kind.FILE else None
 
     def _has_same_content(self, path: str, file: IO[bytes], size: int) -> bool:
-        member, entry = self._start.code.get(path), self._start.stored.get(path)
-        if member and member.size == size:
-            earlier = self._start.code_digest(path)
-        elif entry and entry.size == size:
-            earlier = entry.digest
-        else:
+        provided = self._start.code.get(path) or self._start.stored.get(path)
+        if provided is None or provided.size != size:
             return False
+        return self._unchanged_size(path, file) == size
+
+    def _unchanged_size(self, path: str, file: IO[bytes]) -> int:
+        """Return the size of the provided file if `file` begins with it, and read that far."""
+        provided: list[tuple[int, str]] = []
+        if member := self._start.code.get(path):
+            provided = [(member.size, self._start.code_digest(path))]
+        elif entry := self._start.stored.get(path):
+            provided = [(part.size, part.digest) for part in entry.parts]
         file.seek(0)
-        digest = hashlib.sha256()
-        for chunk in chunks_of(file):
-            digest.update(chunk)
-        return digest.hexdigest() == earlier
+        is_unchanged = all(_digest_of(file, size) == digest for size, digest in provided)
+        return file.tell() if is_unchanged else 0
 
     def _has_secret(self, text: str) -> bool:
         return redact(text, self._secrets) != text
@@ -293,6 +299,14 @@ class FolderRecorder:
             created={key: _content_number(self._layer[path]) for path, key in created.items()},
             names={fingerprints[path]: path for path in largest},
         )
+
+
+def _digest_of(file: IO[bytes], size: int) -> str:
+    """Return the hash of a file's next bytes."""
+    digest = hashlib.sha256()
+    for start in range(0, size, CHUNK_BYTES):
+        digest.update(file.read(min(CHUNK_BYTES, size - start)))
+    return digest.hexdigest()
 
 
 def _content_number(entry: Entry) -> int:

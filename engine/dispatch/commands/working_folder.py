@@ -78,9 +78,14 @@ class WorkingFolder:
         merged = await read_state(commits, read)
         start = await asyncio.to_thread(self._unpack, archive_path, code_us, merged, account)
         by_content = defaultdict[str, Layer](dict)
+        without_content: Layer = {}
         for path, entry in start.stored.items():
-            by_content[entry.content][path] = entry
-        without_content = by_content.pop("", {})
+            if entry.joined:
+                await self._write_joined(path, entry, fetch)
+            elif entry.parts:
+                by_content[entry.parts[0].content][path] = entry
+            else:
+                without_content[path] = entry
         for digest, entries in by_content.items():
             await fetch(digest, self._download)
             await asyncio.to_thread(self._write_content, entries)
@@ -104,15 +109,18 @@ class WorkingFolder:
             _check_size(self._download.stat().st_size, entry)
             self._download.rename(self._folder / next(iter(entries)))
             return
-        with self._download.open("rb") as source:
-            for path, entry in entries.items():
-                source.seek(entry.offset)
-                with (self._folder / path).open("xb") as file:
-                    while file.tell() < entry.size and (
-                        chunk := source.read(min(entry.size - file.tell(), 1 << 20))
-                    ):
-                        file.write(chunk)
-                    _check_size(file.tell(), entry)
+        for path, entry in entries.items():
+            with (self._folder / path).open("xb") as file:
+                file.writelines(entry.parts[0].chunks(self._download))
+                _check_size(file.tell(), entry)
+
+    async def _write_joined(self, path: str, entry: Entry, fetch: Fetch) -> None:
+        """Write a log whose parts are in the content of several attempts."""
+        with (self._folder / path).open("xb") as file:
+            for part in entry.joined:
+                await fetch(part.content, self._download)
+                await asyncio.to_thread(file.writelines, part.chunks(self._download))
+            _check_size(file.tell(), entry)
 
     def _complete(
         self, archive_path: Path, start: FolderStart, without_content: Layer, account: Account

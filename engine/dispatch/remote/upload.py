@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import tarfile
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterable, Iterator
 from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
@@ -35,8 +35,7 @@ class Upload:
 
     @property
     def size(self) -> int:
-        sizes = (len(part) if isinstance(part, bytes) else part.size for part in self._parts)
-        return sum(sizes) + len(_END)
+        return _size_of(self._parts) + len(_END)
 
     def add_folder(self, name: str | PurePosixPath) -> None:
         """Add a folder, and those above it."""
@@ -49,17 +48,16 @@ class Upload:
     def add_file(
         self,
         name: str,
-        content: bytes | FilePart,
-        *,
+        *content: bytes | FilePart,
         is_executable: bool = False,
         modified_s: int | None = None,
     ) -> None:
         path = PurePosixPath(name)
-        size = len(content) if isinstance(content, bytes) else content.size
+        size = _size_of(content)
         self.add_folder(path.parent)
         header = self._header(path, tarfile.REGTYPE, 0o777 if is_executable else 0o666)
         header.size, header.mtime = size, self._now_s if modified_s is None else modified_s
-        self._parts += [_encoded(header), content, bytes(-size % tarfile.BLOCKSIZE)]
+        self._parts += [_encoded(header), *content, bytes(-size % tarfile.BLOCKSIZE)]
 
     def add_link(self, name: str, target: str) -> None:
         path = PurePosixPath(name)
@@ -92,6 +90,10 @@ class Upload:
 
 def _encoded(header: tarfile.TarInfo) -> bytes:
     return header.tobuf(tarfile.PAX_FORMAT, "utf-8")
+
+
+def _size_of(parts: Iterable[bytes | FilePart]) -> int:
+    return sum(len(part) if isinstance(part, bytes) else part.size for part in parts)
 
 
 def _pieces(part: FilePart) -> Iterator[bytes]:

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.kit.cluster import HTTP, PATIENCE_S
-from tests.kit.features.files import day
+from tests.kit.features.files import day, job
 from tests.kit.features.results import daily_table, query_total
 from tests.kit.projects import Project, nodes_with_commands
 
@@ -19,8 +19,8 @@ def test_a_team_reads_only_its_own_files(tmp_path, monkeypatch):
     with nodes_with_commands(tmp_path, 1, auth=auth) as nodes:
         node = nodes.leader()
         command = 'printf "pay\\n4242\\n" > "$CHRONOS_FILES/pay.csv"'
-        job = {"name": "pay", "namespace": "hr", "schedule": "@yearly", "command": command}
-        node.request("POST", "/api/v1/jobs", json=job)
+        pay = {"name": "pay", "namespace": "hr", "schedule": "@yearly", "command": command}
+        node.request("POST", "/api/v1/jobs", json=pay)
         run = node.request("POST", "/api/v1/jobs/hr/pay/trigger", params={"wait": "1m"})
         files = f"{node.url}/api/v1/executions/{run['id']}/files"
 
@@ -68,3 +68,22 @@ def test_after_a_move_a_query_names_the_days_that_the_new_team_cannot_read(tmp_p
         assert query_total(node, "shop/sales") == 300
         assert hidden in query_total(node, "shop/sales", headers=team)
         assert query_total(node, "shop/sales", f"run_date = '{day(1)}'", team) == 100
+
+
+def test_a_viewer_cannot_read_a_token_that_a_program_saved_in_its_folder(tmp_path, monkeypatch):
+    monkeypatch.setitem(HTTP.headers, "Authorization", f"Bearer {ADMIN_KEY}")
+    monkeypatch.setenv("CHRONOS_API_KEY", ADMIN_KEY)
+    auth = {"type": "api_key", "keys": [{"name": "admin", "key": ADMIN_KEY}]}
+    with nodes_with_commands(tmp_path / "node", 1, auth=auth) as nodes:
+        project = Project(tmp_path / "project", node := nodes.leader())
+        project.write({"README": "code"})
+        project.apply(job("login", "echo t0ken > session.json", code="."))
+        project.succeed("login")
+
+        def download(role):
+            key = node.request("POST", "/api/v1/keys", json={"name": role, "roles": [role]})
+            url = f"{node.url}/api/v1/jobs/login/folder/download?name=session.json"
+            return HTTP.get(url, headers={"Authorization": f"Bearer {key['secret']}"})
+
+        assert download("viewer").status_code == 403
+        assert download("developer").text == "t0ken\n"

@@ -232,6 +232,7 @@ def test_a_repair_reuses_a_step_whose_files_are_its_own_or_logs(project, tmp_pat
     days = [day(ago) for ago in range(7, 1, -1)]
     assert (tmp_path / "loaded").read_text().split() == days
     assert [stored(project, "logging", f"{each}.csv").strip() for each in days] == days
+    assert sorted(stored(project, "logging", "etl.log").split()) == days + ["x"] * 2 * len(days)
 
 
 def test_code_that_would_replace_the_data_of_runs_is_refused(project):

@@ -162,6 +162,25 @@ async def test_a_change_survives_a_parallel_step_that_created_the_same_file(mach
     assert await machine.output("cat flag", ((first, changed, second),)) == "same\nmore"
 
 
+@pytest.mark.parametrize("origin", ["new", "code", "stored", "large"])
+async def test_a_log_gets_the_lines_of_parallel_steps_once(machine, origin):
+    async def step(text, *earlier):
+        ran = await machine.run(f"echo {text} >> sent.log", (*machine.commits, earlier))
+        return ran.folder.layer
+
+    if origin == "code":
+        machine.deploy({"sent.log": "0\n"})
+    elif origin != "new":
+        await machine.output(f"seq {300_000 if origin == 'large' else 1} > sent.log")
+    before = (await machine.output("cat sent.log 2>/dev/null | wc -l || true")).strip()
+    a, same, b = [await step(text) for text in "aab"]
+    after_a, after_both = await step("c", a), await step("d", b, a)
+    commits = (*machine.commits, (a, same, b, after_a, after_both))
+    added = await machine.output(f"tail -n +{int(before) + 1} sent.log", commits)
+    assert added.split() == [*"aabcd"]
+    assert (await machine.run("cat sent.log > /dev/null", commits)).folder is None
+
+
 async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_path):
     line = f"pwd; touch {tmp_path}/$CHRONOS_EXECUTION_ID; ls {tmp_path}/exe_* | wc -l"
     wait = f"until [ $(ls {tmp_path}/exe_* | wc -l) = 2 ]; do sleep 0.02; done"
