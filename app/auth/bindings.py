@@ -20,6 +20,7 @@ from app.auth.sessions import Session
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.guard.directory import Directory
+from engine.model.kinds.role import permissions
 from engine.model.kinds.user import Identity
 from engine.raft.store import Store
 from engine.state.messages.callers import RecordIdentity
@@ -122,6 +123,8 @@ class Bindings:
         refusal = self._refusal_of(name)
         if not refusal and self._belongs_to_another(name, principal):
             refusal = "bound"
+        if not refusal and self._claims_an_administrator(name, principal, groups):
+            refusal = "unconfirmed"
         if not refusal and not principal.is_named:
             # A token without a name has an account of its own, but must not escape a lock.
             refusal = self._refusal_of(
@@ -154,6 +157,24 @@ class Bindings:
             # provider.
             return directory.has_user(name)
         return stored.subject != principal.subject
+
+    def _claims_an_administrator(
+        self, name: str, principal: Principal, groups: tuple[str, ...]
+    ) -> bool:
+        """Return whether a first login would make an administrator of whoever presents the name.
+
+        Many providers let users choose their names.
+        """
+        directory, stored = self._directory(), self._view.identity(name)
+        user = directory.users.get(name)
+        if (user and user.sso_subject) or (stored and stored.subject) or not principal.is_named:
+            return False
+        by_name, by_groups = directory.access(name), directory.access("", groups)
+        return any(
+            by_name.namespaces_with(permission).except_for(by_groups.namespaces_with(permission))
+            for permission in permissions()
+            if permission.startswith("admin:")
+        )
 
     def _is_unclaimed(self, alias: str) -> bool:
         """Return whether an OAuth client's legacy user name belongs to no person."""

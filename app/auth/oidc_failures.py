@@ -23,6 +23,10 @@ LOGIN_FAILURES: Final = {
         "Your name belongs to a different account at the identity provider. If that account was "
         "yours, ask an administrator to reset the single sign-on binding of the user."
     ),
+    "unconfirmed": (
+        "Your name belongs to an administrator who has not logged in yet. Ask another one to set "
+        "the user's sso_subject to your ID at the identity provider, which is in the node's log."
+    ),
     "overage": (
         "The identity provider left your groups out because there are too many (groups overage), "
         "so you have no role. Ask an administrator to use app roles, or to send only the groups "

@@ -70,7 +70,7 @@ class UserSpec(Spec):
     Chronos replies to unknown chat users with the value to enter here."""
     sso_subject: Annotated[str, Field(max_length=255)] = ""
     """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
-    first logs in with this name."""
+    first logs in with this name. An administrator's first login needs it."""
     sso_binding_version: Annotated[int, Field(ge=0, le=1_000_000_000)] = 0
     """Increase this number to reset the single sign-on binding, so that the next login with this
     name is bound."""

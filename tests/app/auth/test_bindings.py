@@ -195,6 +195,15 @@ async def test_the_subject_is_the_same_across_applications(api: Api) -> None:
     assert client_or_user({"iss": "i", **ANN, "employee": "7"}, settings).subject == "7"
 
 
+async def test_nobody_becomes_an_administrator_by_presenting_a_name(api: Api) -> None:
+    await api.admin("POST", "users", name="ann", roles=["admin"])
+    assert "sso_subject" in await api.refusal(IMPOSTOR)
+    assert "sso_subject" in await api.refusal(ANN | {"groups": ["ops"]})
+    await api.admin("PATCH", "users/ann", sso_subject=ANN["sub"])
+    assert await api.account(ANN) == ("ann", True)
+    assert "different account" in await api.refusal(IMPOSTOR)
+
+
 async def test_an_administrator_binds_in_advance_and_resets(api: Api) -> None:
     await api.admin("POST", "users", name="ann", roles=["operator"], sso_subject="id-1")
     await api.refusal(IMPOSTOR)
