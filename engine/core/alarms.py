@@ -98,6 +98,7 @@ class AlarmCode(StrEnum):
     # Integrations
     TRIGGER_POSITION_NOT_STORED = "trigger_position_not_stored", f"{_HELP}#integrations"
     TRIGGER_SOURCE_FAILING = "trigger_source_failing", f"{_HELP}#integrations"
+    TRIGGER_LOST_EVENT = "trigger_lost_event", f"{_HELP}#integrations"
     TRIGGER_SILENT = "trigger_silent", f"{_HELP}#integrations"
     SUBSCRIPTION_FAILING = "subscription_failing", f"{_HELP}#integrations"
     EVENTS_ABANDONED = "events_abandoned", f"{_HELP}#integrations"

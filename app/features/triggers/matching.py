@@ -15,7 +15,7 @@ from engine.core.ids import (
 )
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event, identity_of
 from engine.model.events.event_batch import Intake
-from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.errors import ExpressionError, MissingValue
 from engine.model.expressions.expression import as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
 from engine.model.resource import Resource
@@ -23,7 +23,6 @@ from engine.state.messages.events import TakenEvent
 from engine.state.view import View
 
 CACHED_TYPES_MAX: Final = 10_000
-_FILTERED: Final = "the filter is not true for it"
 
 
 class Listener(NamedTuple):
@@ -41,8 +40,8 @@ class Listeners:
 
     def __init__(self, view: View, edition: int):
         self.edition = edition
-        self.noted: dict[str, Instant] = {}
-        """When an ignored event was last recorded for each trigger."""
+        self.noted: dict[tuple[str, bool], Instant] = {}
+        """When an ignored event was last recorded, by trigger and by whether it was an error."""
         self.for_type = lru_cache(CACHED_TYPES_MAX)(partial(_listening_to, [*_listeners(view)]))
 
 
@@ -76,22 +75,34 @@ class MatchedEvent(NamedTuple):
     sender: str
 
 
+class Mismatch(NamedTuple):
+    """Why a trigger ignores an event. With `is_error`, it may have been meant to accept it."""
+
+    reason: str
+    is_error: bool = False
+
+
 def match_trigger(
     listener: Listener, intake: Intake, event: Event, text: str, sender: str
-) -> MatchedEvent | str:
+) -> MatchedEvent | Mismatch:
     """Return the event in the form in which a trigger accepts it, or why it does not."""
     spec, context = listener.spec, {"event": event}
     try:
         if spec.filter and evaluate(spec.filter, context) is not True:
-            return _FILTERED
-        key = as_text(evaluate(spec.key, context))[:KEY_MAX] if spec.key else ""
+            return Mismatch("the filter is not true for it")
         fits = _matching_steps(spec, context)
+    except MissingValue as error:  # an event of another kind
+        return Mismatch(str(error))
     except ExpressionError as error:
-        return str(error)
+        return Mismatch(str(error), is_error=True)
     if spec.sequence and not fits:
-        return "it is no step of the sequence"
+        return Mismatch("it is no step of the sequence")
+    try:
+        key = as_text(evaluate(spec.key, context))[:KEY_MAX] if spec.key else ""
+    except ExpressionError as error:
+        return Mismatch(str(error), is_error=True)
     if not intake.job_id:
-        return f"there is no job {listener.job}"
+        return Mismatch(f"there is no job {listener.job}", is_error=True)
     resource = listener.resource
     mark = event_mark(resource.key, resource.created_us, *identity_of(event))
     run = started_execution_id(intake.job_id, mark)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.features.triggers.lost_events import LostEvents
 from app.node.context import NodeContext
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
@@ -134,4 +135,5 @@ def source_states(node: NodeContext) -> SourceStates:
 
 
 def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
-    return node.get(source_states).alarms()
+    yield from node.get(source_states).alarms()
+    yield from node.gate.writer(LostEvents).alarms()

@@ -15,6 +15,6 @@ def event_results(event: Event, outcomes: Iterable[TriggerOutcome]) -> EventResu
         "source": event["source"],
         "results": [
             {"trigger": trigger, "execution_id": run, "repeated": repeated, "reason": reason}
-            for trigger, run, repeated, reason, _ in outcomes
+            for trigger, run, repeated, reason, *_ in outcomes
         ],
     }

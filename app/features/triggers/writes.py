@@ -14,10 +14,12 @@ from typing import Final, NamedTuple
 import orjson
 
 from app.features.triggers.event_schemas import Schemas
+from app.features.triggers.lost_events import LostEvents
 from app.features.triggers.matching import (
     Listener,
     Listeners,
     MatchedEvent,
+    Mismatch,
     listener_of,
     match_trigger,
 )
@@ -69,7 +71,8 @@ class TriggerOutcome(NamedTuple):
     """The outcome of an event at one trigger: the run it started, or why it started none.
 
     `trigger` is `namespace/name`. `repeated` is true if the trigger had already accepted the event.
-    `is_misdirected` is true if the event must be sent to another region instead.
+    `is_misdirected` is true if the event must be sent to another region instead, and
+    `is_lost` if an error kept the trigger from processing it.
     """
 
     trigger: str
@@ -77,6 +80,7 @@ class TriggerOutcome(NamedTuple):
     repeated: bool = False
     reason: str = ""
     is_misdirected: bool = False
+    is_lost: bool = False
 
 
 _IgnoredEvent = tuple[Intake, str, str]
@@ -104,6 +108,7 @@ class EventWrites:
         )
         self._listeners = Listeners(gate.view, gate.view.resource_changes)
         self.schemas = Schemas(gate.view)
+        self._lost = gate.writer(LostEvents)
         self._in_flight_bytes = Counter[str]()
         self._paced_until_us: dict[str, int] = {}
         # One team's slow filters must not occupy all threads of the shared pool.
@@ -157,7 +162,12 @@ class EventWrites:
             for outcome in chain.from_iterable(fates):
                 if outcome.is_misdirected:
                     raise Refused("CONFLICT", outcome.reason)
-        if dry_run or not (passed or ignored):
+        if dry_run:
+            return fates
+        for outcome in chain.from_iterable(fates):
+            if outcome.is_lost:
+                self._lost.note(outcome.trigger)
+        if not (passed or ignored):
             return fates
         requests: defaultdict[str, _Request] = defaultdict(lambda: ([], []))
         for _, _, match in passed:
@@ -180,6 +190,7 @@ class EventWrites:
         Raises:
             ChronosError: there is no leader.
         """
+        self._lost.note(f"{trigger.namespace}/{trigger.name}")
         intake = self._intake(listener_of(trigger), self._clock.now_us())
         ignored = [(intake, orjson.dumps(event).decode(), reason) for event in events]
         await self._submit(trigger.namespace, ([], ignored))
@@ -245,15 +256,17 @@ class EventWrites:
                     refusal = self._view.suspension(
                         listener.resource.key
                     ) or self.schemas.validation_error(event, listener.resource.namespace)
-                    with Work(listener.resource.namespace):
-                        outcome = refusal or match_trigger(listener, intake, event, text, sender)
+                    outcome: MatchedEvent | Mismatch = Mismatch(refusal)
+                    if not refusal:
+                        with Work(listener.resource.namespace):
+                            outcome = match_trigger(listener, intake, event, text, sender)
                 except CelUnavailable as error:  # the sender must keep the event
                     raise NotReady(f"the trigger {listener.name} cannot run: {error}") from None
                 except Exception as error:
                     report_item_failure("trigger", listener.name, error)
-                    intake, outcome = (
-                        listener.intake,
-                        f"the trigger failed: {describe_error(error)}",
+                    intake = listener.intake
+                    outcome = Mismatch(
+                        f"the trigger failed: {describe_error(error)}", is_error=True
                     )
                 if isinstance(outcome, MatchedEvent):
                     if can_redirect and (reason := redirection(intake.job_id)):
@@ -263,10 +276,12 @@ class EventWrites:
                     passed.append((number, len(fates[-1]), outcome))
                     fates[-1].append(TriggerOutcome(listener.name))
                     continue
-                fates[-1].append(TriggerOutcome(listener.name, reason=outcome))
-                if now - listeners.noted.get(listener.name, 0) >= IGNORED_RECORD_INTERVAL_US:
-                    listeners.noted[listener.name] = now
-                    ignored.append((intake, text, outcome))
+                reason, is_error = outcome
+                fates[-1].append(TriggerOutcome(listener.name, reason=reason, is_lost=is_error))
+                last_noted_us = listeners.noted.get((listener.name, is_error), 0)
+                if now - last_noted_us >= IGNORED_RECORD_INTERVAL_US:
+                    listeners.noted[listener.name, is_error] = now
+                    ignored.append((intake, text, reason))
         return fates, passed, ignored
 
     def _redirection(self, job_id: str) -> str:

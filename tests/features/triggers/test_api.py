@@ -10,6 +10,7 @@ import pytest
 
 from app.features.triggers import writes as events
 from app.features.triggers.internal_events import InternalEventReader
+from app.features.triggers.lost_events import LostEvents
 from app.features.triggers.writes import EventWrites
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.api_node import ApiNode
@@ -266,3 +267,27 @@ async def test_a_run_is_replayed_with_the_values_of_its_event(client, api_node):
     replay = (await post_ok(client, f"executions/{run}/replay", {}))["replay_execution_id"]
     api_node.prepare()
     assert api_node.store.view.execution(replay).change.url == "http://127.0.0.1:9/orders/a%2F7"
+
+
+@pytest.mark.parametrize(
+    ("data", "fields", "is_lost"),
+    [
+        ({"total": 1}, {}, False),
+        ({"refund": 200}, {}, False),
+        ("a text", {}, False),
+        ({"total": "200"}, {}, True),
+        ({"total": 200}, {"key": "event.data.customer", "debounce": "1m"}, True),
+    ],
+)
+async def test_an_event_that_a_trigger_cannot_judge_raises_an_alarm(
+    client, api_node, data, fields, is_lost
+):
+    await post_ok(client, "jobs", JOB)
+    await post_ok(client, "triggers", TRIGGER | fields | {"filter": "event.data.total > 100"})
+    lost = api_node.services.gate.writer(LostEvents)
+    await client.post("/api/v1/events?dry_run=true", json=ORDER | {"data": data})
+    assert not [*lost.alarms()]
+    await send(client, ORDER | {"data": data})
+    assert [alarm.subject for alarm in lost.alarms()] == ["paid"] * is_lost
+    await client.patch("/api/v1/triggers/paid", json={"filter": "true"})
+    assert not [*lost.alarms()]

@@ -13,6 +13,7 @@ import orjson
 import pytest
 from httpx import ASGITransport, AsyncClient
 
+from app.features.triggers.lost_events import LostEvents
 from app.features.triggers.metrics import GRACE_US, SourceStates, source_states
 from app.features.triggers.source_reader import TOO_LARGE_REASON, SourceContext
 from app.features.triggers.sources import SourceManager
@@ -212,3 +213,5 @@ async def test_an_oversized_message_is_skipped_without_blocking_others(
             for event in latest_events(api_node.history, "default", "t", 9)
         }
         assert reasons == {"1": TOO_LARGE_REASON, "2": ""}
+        [alarm] = api_node.services.gate.writer(LostEvents).alarms()
+        assert "default/t could not process an event" in alarm.message
