@@ -148,7 +148,7 @@ def _options(console: Console, file_name: str, identity: str) -> tuple[Reading, 
         )
         zone = st.text_input(
             "Time zone",
-            "UTC",
+            console.job_zone,
             key="import_timezone",
             bind="query-params",
             help="The time zone of times in the file that have none.",
@@ -187,7 +187,7 @@ def _options(console: Console, file_name: str, identity: str) -> tuple[Reading, 
             ),
         )
     reading = Reading(
-        zone=zone_of(zone.strip() or "UTC"),
+        zone=zone_of(zone.strip() or console.job_zone),
         job=job,
         namespace=namespace or ("" if default_namespace == "default" else default_namespace),
         only_namespace=namespace,

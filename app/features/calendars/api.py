@@ -153,8 +153,9 @@ async def _parse_and_resolve(request: Request, document: Document) -> Calendar:
     from app.features.calendars.closures import resolve
 
     calendar = parse_calendar(document)
-    year = to_datetime(services_of(request).clock.now_us()).year
-    return await run_in_threadpool(resolve, calendar, year - YEARS_BEHIND, year + YEARS_AHEAD)
+    services = services_of(request)
+    year, zone = to_datetime(services.clock.now_us()).year, services.gate.jobs.defaults.timezone
+    return await run_in_threadpool(resolve, calendar, year - YEARS_BEHIND, year + YEARS_AHEAD, zone)
 
 
 async def _save(
@@ -181,7 +182,8 @@ async def _calendar_response(
     now = services.clock.now_us()
     document["warnings"] = [*filter(None, [calendar.expiry_warning(now)])]
     if whole and calendar.ics.strip():
-        await run_in_threadpool(_add_event_report, document, calendar, now)
+        zone = services.gate.jobs.defaults.timezone
+        await run_in_threadpool(_add_event_report, document, calendar, now, zone)
     if not whole:
         document = {name: value for name, value in document.items() if name not in _DETAIL_FIELDS}
     document["jobs"] = [
@@ -192,13 +194,13 @@ async def _calendar_response(
     return cast(BusinessCalendar, document)
 
 
-def _add_event_report(document: Document, calendar: Calendar, now: Instant) -> None:
+def _add_event_report(document: Document, calendar: Calendar, now: Instant, zone: str) -> None:
     """Add what the calendar's iCalendar text contains to its response, with warnings."""
     from app.features.calendars.closures import read_events
 
     warnings = document["warnings"]
     try:
-        events = read_events(calendar.ics, calendar.first_year, calendar.through_year)
+        events = read_events(calendar.ics, calendar.first_year, calendar.through_year, zone)
     except InvalidDocument as error:  # another version of Chronos accepted the text
         warnings.append(f"the calendar cannot be saved again as it is: {error.problems[0]}")
         return

@@ -12,12 +12,13 @@ import warnings
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, tzinfo
 from difflib import get_close_matches
 from functools import lru_cache
 from textwrap import dedent
 from threading import Lock
 from typing import Final, NamedTuple
+from zoneinfo import ZoneInfo
 
 import holidays
 import icalendar
@@ -99,10 +100,10 @@ def countries() -> list[Country]:
     return sorted(result, key=lambda country: country.name)
 
 
-def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
+def resolve(calendar: Calendar, first_year: int, last_year: int, zone: str) -> Calendar:
     """Return the calendar with its closed days and times computed for a range of years.
 
-    Both `first_year` and `last_year` are included.
+    Both `first_year` and `last_year` are included. `zone` is the cluster's time zone.
 
     Raises:
         InvalidDocument: with a problem for each error in "country", "subdivision" and "ics".
@@ -114,7 +115,7 @@ def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
     except InvalidDocument as error:
         problems += error.problems
     try:
-        events = read_events(calendar.ics, first_year, last_year)
+        events = read_events(calendar.ics, first_year, last_year, zone)
     except InvalidDocument as error:
         problems += error.problems
     InvalidDocument.raise_if_any(problems)
@@ -190,17 +191,17 @@ def _closest_code_hint(text: str, names: dict[str, str]) -> str:
 
 
 @lru_cache(maxsize=16)
-def read_events(ics: str, first_year: int, last_year: int) -> Events:
+def read_events(ics: str, first_year: int, last_year: int, zone: str) -> Events:
     """Return what an iCalendar file's events close. The result is cached, so do not modify it.
 
-    A floating time is read as UTC, or in the zone that X-WR-TIMEZONE names.
+    A floating time is read in the zone that X-WR-TIMEZONE names, or else in `zone`.
 
     Raises:
         InvalidDocument: the file is invalid, or exceeds a limit.
     """
     all_series = _series(ics) if ics.strip() else []
     events = Events(len(all_series))
-    years = range(first_year, last_year + 1)
+    years, local_zone = range(first_year, last_year + 1), ZoneInfo(find_zone(zone).name)
     for event in (event for series in all_series for event in series.walk("VEVENT")):
         start = event.decoded("DTSTART")
         events.count_steps(sum(steps_of(rule, start, last_year) for rule in rules_of(event)))
@@ -213,7 +214,7 @@ def read_events(ics: str, first_year: int, last_year: int) -> Events:
         reason, closes = f"outside the years {first_year} to {last_year}", False
         for occurrence in _occurrences(series, years, is_recurring):
             events.count_steps(_STEPS_PER_OCCURRENCE)
-            closed = _closure_of(occurrence)
+            closed = _closure_of(occurrence, local_zone)
             if isinstance(closed, str):
                 reason = closed
             elif isinstance(closed, ClosedSpan):
@@ -294,7 +295,7 @@ def _series(ics: str) -> list[icalendar.Calendar]:
 
 
 def _check_zone(calendar: icalendar.Calendar) -> None:
-    """Refuse an unknown X-WR-TIMEZONE, which the library ignores: times would be read as UTC."""
+    """Refuse an unknown X-WR-TIMEZONE, which the library would ignore."""
     if zone := calendar.get("X-WR-TIMEZONE"):
         try:
             find_zone(str(zone))
@@ -324,7 +325,7 @@ def _event_errors(event: icalendar.Component) -> Iterator[str]:
             yield f"{name}: {str(zone)[:60]!r} is not a known time zone, nor defined by a VTIMEZONE"
     if moments["DTSTART"].year < _YEAR_FIRST:
         yield f"begins before {_YEAR_FIRST}, the earliest year from which events can be repeated"
-    if "DTEND" in moments and _moment(moments["DTEND"]) < _moment(moments["DTSTART"]):
+    if "DTEND" in moments and _moment(moments["DTEND"], UTC) < _moment(moments["DTSTART"], UTC):
         yield "ends before it begins"
     if any(per_day(rule) > PER_DAY_MAX for rule in rules_of(event)):
         yield "recurs more often than once an hour"
@@ -347,7 +348,7 @@ def _occurrences(
         raise InvalidDocument([_event_problem(event, 0, str(error).strip("'\""))]) from None
 
 
-def _closure_of(event: icalendar.Event) -> ClosedDay | ClosedSpan | str:
+def _closure_of(event: icalendar.Event, zone: tzinfo) -> ClosedDay | ClosedSpan | str:
     """Return what an occurrence closes, or the reason why it closes nothing.
 
     All-day events count even if they are marked as free, because holiday calendars mark theirs so.
@@ -361,7 +362,7 @@ def _closure_of(event: icalendar.Event) -> ClosedDay | ClosedSpan | str:
         return ClosedDay(first, max(first, last), label)
     if str(event.get("TRANSP", "")).upper() == "TRANSPARENT":
         return "marked as free"
-    since, until = _moment(start), _moment(end)
+    since, until = _moment(start, zone), _moment(end, zone)
     return ClosedSpan(since, until, label) if since < until else "without a duration"
 
 
@@ -370,10 +371,10 @@ def _overlaps_years(closed: ClosedDay, first_year: int, last_year: int) -> bool:
     return closed.last_day >= first and closed.first_day < after
 
 
-def _moment(moment: date) -> int:
+def _moment(moment: date, zone: tzinfo) -> int:
     if not isinstance(moment, datetime):
-        moment = datetime(moment.year, moment.month, moment.day, tzinfo=UTC)
-    return from_datetime(moment if moment.tzinfo else moment.replace(tzinfo=UTC))
+        moment = datetime(moment.year, moment.month, moment.day, tzinfo=zone)
+    return from_datetime(moment if moment.tzinfo else moment.replace(tzinfo=zone))
 
 
 def _day(moment: date) -> date:

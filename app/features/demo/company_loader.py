@@ -171,7 +171,7 @@ class CompanyLoader:
         for calendar in company.calendars:
             if self._view.calendar(calendar.name) is None:
                 years = year - YEARS_BEHIND, year + YEARS_AHEAD
-                resolved = await run_in_threadpool(resolve, calendar, *years)
+                resolved = await run_in_threadpool(resolve, calendar, *years, "UTC")
                 await self._gate.writer(CalendarWrites).save(
                     replace(resolved, is_demo=True),
                     if_version=0,

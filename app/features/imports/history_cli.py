@@ -94,7 +94,9 @@ def history(
             "--namespace", "-n", help="Namespace of the jobs, also if the file names another."
         ),
     ] = "",
-    timezone: Annotated[str, typer.Option(help="Time zone for times that specify none.")] = "UTC",
+    timezone: Annotated[
+        str, typer.Option(help="Time zone for times that specify none. Defaults to the cluster's.")
+    ] = "",
     dates: Annotated[
         Dates | None,
         typer.Option(
@@ -127,7 +129,7 @@ def history(
         form = form_named(form) if form else form_of(file.name, stream)
         sheet = Sheet(stream, form, encoding())
         reading = Reading(
-            zone=zone_of(timezone),
+            zone=zone_of(timezone or client.auth.whoami()["timezone"]),
             job=job,
             namespace=namespace,
             dates=dates.value if dates else "",

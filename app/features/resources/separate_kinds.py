@@ -53,8 +53,9 @@ async def plan_calendar(services: Services, fields: Document, actor: str) -> Cha
     command = SaveCalendar(calendar=writes.with_namespace(parsed, actor))
     if not (services.view.calendar(parsed.name) and services.access.namespaces_with(command.NEEDS)):
         services.gate.proposer.check(command, actor)
-    year = to_datetime(services.clock.now_us()).year
-    calendar = await run_in_threadpool(resolve, parsed, year - YEARS_BEHIND, year + YEARS_AHEAD)
+    year, zone = to_datetime(services.clock.now_us()).year, services.gate.jobs.defaults.timezone
+    years = year - YEARS_BEHIND, year + YEARS_AHEAD
+    calendar = await run_in_threadpool(resolve, parsed, *years, zone)
     stored = services.view.calendar(calendar.name)
     await run_in_threadpool(writes.plan, calendar, actor)  # warns about the affected jobs
     write = partial(writes.save, calendar, if_version=None, actor=actor)

@@ -18,9 +18,9 @@ def events(*bodies: str, head: str = "") -> str:
     return text.replace("\n", "\r\n")
 
 
-def closed(ics: str, first: int = 2026, last: int = 2026) -> list[str]:
+def closed(ics: str, first: int = 2026, last: int = 2026, zone="UTC") -> list[str]:
     """Return the closed days and spans as short strings."""
-    resolved = resolve(Calendar(name="a", ics=ics), first, last)
+    resolved = resolve(Calendar(name="a", ics=ics), first, last, zone)
     epoch, start = date(1970, 1, 1), datetime(1970, 1, 1, tzinfo=UTC)
     days = [
         f"{epoch + timedelta(entry.first_day)}..{epoch + timedelta(entry.last_day)} {entry.label}"
@@ -36,7 +36,7 @@ def closed(ics: str, first: int = 2026, last: int = 2026) -> list[str]:
 
 def problems(calendar: Calendar) -> list[Problem]:
     with pytest.raises(InvalidDocument) as refused:
-        resolve(calendar, 2026, 2026)
+        resolve(calendar, 2026, 2026, "UTC")
     return list(refused.value.problems)
 
 
@@ -47,8 +47,8 @@ def ics_error(ics: str) -> str:
 
 
 def test_holidays_of_a_country_and_a_subdivision() -> None:
-    national = resolve(Calendar(name="a", country="DE"), 2026, 2027)
-    part = resolve(Calendar(name="a", country="DE", subdivision="BY"), 2026, 2027)
+    national = resolve(Calendar(name="a", country="DE"), 2026, 2027, "UTC")
+    part = resolve(Calendar(name="a", country="DE", subdivision="BY"), 2026, 2027, "UTC")
     assert (day_of("2026-10-03"),) * 2 + ("German Unity Day",) in national.closed
     epiphany = day_of("2027-01-06")
     assert [closure.label for closure in part.closed if closure.first_day == epiphany] == [
@@ -68,7 +68,10 @@ def test_each_country_is_known_by_code_and_name() -> None:
 @pytest.mark.slow
 def test_each_country_can_be_resolved() -> None:
     for country in countries():
-        assert resolve(Calendar(name="a", country=country.code), 2026, 2026).through_year == 2026
+        assert (
+            resolve(Calendar(name="a", country=country.code), 2026, 2026, "UTC").through_year
+            == 2026
+        )
 
 
 @pytest.mark.parametrize(
@@ -144,11 +147,11 @@ def test_event_that_spans_new_year_appears_once() -> None:
     assert closed(over, 2026, 2027) == ["2026-12-30..2027-01-02 Y"]
 
 
-def test_a_floating_time_is_in_utc_or_in_the_zone_of_the_file() -> None:
+def test_a_floating_time_is_in_the_zone_of_the_file_or_of_the_cluster() -> None:
     event = "UID:1\nSUMMARY:F\nDTSTART:20260705T100000\nDTEND:20260705T110000"
-    assert closed(events(event)) == ["07-05 10:00..07-05 11:00 F"]
+    assert closed(events(event), zone="Asia/Tokyo") == ["07-05 01:00..07-05 02:00 F"]
     zoned = events(event, head="X-WR-TIMEZONE:Europe/Berlin\n")
-    assert closed(zoned) == ["07-05 08:00..07-05 09:00 F"]
+    assert closed(zoned, zone="Asia/Tokyo") == ["07-05 08:00..07-05 09:00 F"]
 
 
 def test_windows_zone_names_and_inline_zone_definitions_are_supported() -> None:
@@ -217,7 +220,9 @@ def test_the_work_of_rules_is_counted_before_they_are_expanded() -> None:
 
 def test_a_single_event_is_expanded_once() -> None:
     single = events("UID:1\nDTSTART;VALUE=DATE:20261231\nDURATION:P800D")
-    assert read_events(single, 2025, 2036).steps == read_events(single, 2026, 2026).steps
+    assert (
+        read_events(single, 2025, 2036, "UTC").steps == read_events(single, 2026, 2026, "UTC").steps
+    )
 
 
 @pytest.mark.parametrize("frequency", ["YEARLY", "DAILY", "HOURLY"])
@@ -249,5 +254,5 @@ def test_events_that_share_a_uid_are_separate_unless_one_is_a_revision() -> None
     assert closed(events(first, second, first)) == days
     revised = events(first, f"{second}\nSEQUENCE:1")
     assert closed(revised) == days[1:]
-    result = read_events(revised, 2026, 2026)
+    result = read_events(revised, 2026, 2026, "UTC")
     assert (result.total, result.ignored.total()) == (2, 1)
