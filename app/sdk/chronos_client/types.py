@@ -12548,7 +12548,7 @@ class User(TypedDict):
     """
     sso_subject: NotRequired[str]
     """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
-    first logs in with this name.
+    first logs in with this name. An administrator's first login needs it.
     """
     sso_binding_version: NotRequired[int]
     """Increase this number to reset the single sign-on binding, so that the next login with
@@ -12584,7 +12584,7 @@ class UserRequest(TypedDict):
     """
     sso_subject: NotRequired[str]
     """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
-    first logs in with this name.
+    first logs in with this name. An administrator's first login needs it.
     """
     sso_binding_version: NotRequired[int]
     """Increase this number to reset the single sign-on binding, so that the next login with
