@@ -6,7 +6,7 @@ in the entry that records its success, so a folder never has a part of a run.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -82,6 +82,22 @@ class RunFolder:
             self.replaced |= dict.fromkeys(layer.changes.replaced)
             for key, content in layer.changes.created.items() if step else ():
                 self.creators[key] = Creator(step, layer.ended_us, content)
+
+    def clash_of(self, changes: FolderChanges, has_seen: Callable[[Creator], bool]) -> str:
+        """Return the error for a step's changes if they clash with another step's, or else ""."""
+        clashes = {key for key in changes.replaced if key in self.replaced}
+        for key, content in changes.created.items():
+            creator = self.creators.get(key)
+            # A step may create a file again that an earlier one created, and another has deleted.
+            if creator and creator.content != content and not has_seen(creator):
+                clashes.add(key)
+        if name := changes.first_name_among(clashes):
+            return (
+                f"a parallel step changed {name} in the working folder too; order the steps, set "
+                "parallel: 1 on a fan-out, give each its own file, delete it at the step's end, or "
+                "set fresh: true"
+            )
+        return ""
 
     def successes(self, steps: Collection[str] | None = None) -> Iterator[AttemptLayer]:
         """Yield the layers of the successful attempts of some steps, or of all."""

@@ -25,6 +25,7 @@ from engine.model.jobs.job import JobSpec
 from engine.model.runs.inputs import resolve_expressions
 from engine.model.workflows.step_output import parse_output, text_output
 from engine.model.workflows.workflow import Graph
+from engine.state.working_folders import AttemptLayer, RunFolder
 from engine.timing.parse import schedule_of
 
 
@@ -53,7 +54,7 @@ class JobTrial:
         self._fire_us = _fire_time(job, day)
         self._variables: dict[str, Any] = {}
         self._store: Path | None = None
-        self._layers: dict[str, list[str]] = {}
+        self._changes = RunFolder(base=(), version=0)
         """The changes of each step to the working folder, whose content is in `_store`."""
         self.folder = root / job.spec.name / str(day)
         self.outputs: dict[str, str] = {}
@@ -153,16 +154,19 @@ class JobTrial:
         )
         if (result := run_and_report(command, path or spec.name)).error:
             raise CommandFailed
-        if result.changes:
-            self._layers.setdefault(step, []).append(result.changes.layer)
+        if graph and result.changes:
+            earlier = graph.seen_by(step)
+            if error := self._changes.clash_of(result.changes, lambda other: other.step in earlier):
+                raise InvalidDocument([Problem(f"nodes.{step}", error)])
+            layer = AttemptLayer(run="", changes=result.changes, is_success=True, ended_us=0)
+            self._changes.add(step, layer)
         return result
 
     def _folder_before(self, graph: Graph, step: str) -> LocalFolder | None:
         if self._store is None:
             return None
-        earlier = graph.seen_by(step)
-        layers = (layer for name, own in self._layers.items() if name in earlier for layer in own)
-        return LocalFolder(self._store, tuple(layers))
+        layers = self._changes.successes(graph.seen_by(step))
+        return LocalFolder(self._store, tuple(layer.changes.layer for layer in layers))
 
 
 def _step_values(result: LocalResult, secrets: tuple[str, ...]) -> dict[str, Any]:

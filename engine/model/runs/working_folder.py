@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from msgspec import field
 
 from engine.core.value import Value
@@ -43,3 +45,9 @@ class FolderChanges(Value, frozen=True, kw_only=True):
     @property
     def fingerprints(self) -> tuple[int, ...]:
         return *self.replaced, *self.created
+
+    def first_name_among(self, others: Container[int]) -> str:
+        """Return the name of a changed file with one of some fingerprints, or "" if none has."""
+        shared = {key for key in self.fingerprints if key in others}
+        names = (name for key, name in self.names.items() if key in shared)
+        return min(names, default="a file") if shared else ""

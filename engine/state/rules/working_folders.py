@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from functools import partial
 
 from msgspec import UNSET, structs
 
 from engine.core.ids import ExecutionId, JobId
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
-from engine.model.runs.working_folder import FolderChanges, MergedCommits
+from engine.model.runs.working_folder import MergedCommits
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, workflow_id
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected
@@ -23,6 +23,7 @@ from engine.state.state import State
 from engine.state.working_folders import (
     DELETED_JOB_US,
     AttemptLayer,
+    Creator,
     JobFolder,
     RunFolder,
 )
@@ -46,19 +47,13 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
     if not step:  # another run may have ended since the steps did
         changes += [layer.changes for layer in run.successes()]
     error = ""
-    if name := _first_conflict(changes, run.taken):
+    if name := next(filter(None, (each.first_name_among(run.taken) for each in changes)), ""):
         error = (
             f"another run changed {name} in the working folder at the same time, so this run's "
             "changes were not kept; run it again, and set concurrency: queue or fresh: true"
         )
-    elif step and (
-        name := _first_conflict(changes, _parallel_changes(state, execution, run, result))
-    ):
-        error = (
-            f"a parallel step changed {name} in the working folder too; order the steps, set "
-            "parallel: 1 on a fan-out, give each its own file, delete it at the step's end, or "
-            "set fresh: true"
-        )
+    elif step and result.folder:
+        error = run.clash_of(result.folder, partial(_has_seen, state, execution))
     if not error:
         return result
     # A step's retry would start from the same files, and fail in the same way.
@@ -72,37 +67,13 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
     )
 
 
-def _parallel_changes(
-    state: State, execution: Execution, run: RunFolder, result: AttemptResult
-) -> set[int]:
-    """Return the fingerprints of a step's attempt that clash with steps which it has not seen."""
-    if result.folder is UNSET:
-        return set()
-    clashes = {key for key in result.folder.replaced if key in run.replaced}
-    others = {
-        key: creator
-        for key, content in result.folder.created.items()
-        if (creator := run.creators.get(key)) and creator.content != content
-    }
+def _has_seen(state: State, execution: Execution, creator: Creator) -> bool:
+    """Return whether a step's attempt started with the changes of the creator of a file."""
     run_id, step = owner_of(execution)
-    if others and (workflow_run := state.executions.get(run_id)):
-        # A step may create a file again that an earlier one has created, and another has deleted.
-        seen = graph_of(state.dispatched_version(workflow_run)).seen_by(step)
-        clashes.update(
-            key
-            for key, creator in others.items()
-            if creator.step not in seen or creator.ended_us > execution.attempt_started_us
-        )
-    return clashes
-
-
-def _first_conflict(all_changes: Iterable[FolderChanges], others: Container[int]) -> str:
-    """Return the name of a file whose version others have replaced too, or ""."""
-    for changes in all_changes:
-        if shared := {key for key in changes.fingerprints if key in others}:
-            names = (name for fingerprint, name in changes.names.items() if fingerprint in shared)
-            return min(names, default="a file")
-    return ""
+    if (workflow_run := state.executions.get(run_id)) is None:
+        return True
+    earlier = graph_of(state.dispatched_version(workflow_run)).seen_by(step)
+    return creator.step in earlier and creator.ended_us <= execution.attempt_started_us
 
 
 def record_attempt(state: State, execution: Execution, result: AttemptResult) -> None:

@@ -167,9 +167,12 @@ def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(pro
 
     project.apply(workflow("new", a="echo a >> sent", b="echo b >> sent"))
     assert "a parallel step changed sent" in project.run("new")["error"]
+    trial = project.try_ctl("try", project.folder / "chronos.yaml")
+    assert (trial.exit_code != 0, "a parallel step changed sent" in trial.output) == (True, True)
     in_turn = {"a": "echo a > tmp", "b": "rm tmp", "c": "echo c > tmp"}
     project.apply(workflow("again", "a>b", "b>c", **in_turn))
     project.succeed("again")
+    project.ctl("try", project.folder / "chronos.yaml")
     assert stored(project, "again", "tmp") == "c\n"
 
     project.apply(workflow("clash", a="echo a >> README", b="echo b >> README"))
