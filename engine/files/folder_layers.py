@@ -6,9 +6,8 @@ files are concatenated into packs, because a tool such as Git writes thousands o
 
 from __future__ import annotations
 
-import asyncio
 import hashlib
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from pathlib import Path
 from typing import Final
@@ -18,11 +17,9 @@ from msgspec import structs
 
 from engine.core.errors import CorruptData
 from engine.core.value import Value
-from engine.files.folder_contents import is_log
 from engine.files.names import name_problem
 from engine.files.store import CHUNK_BYTES, SaveContent
 from engine.model.jobs.code import DIGEST
-from engine.model.runs.working_folder import Commits
 
 SMALL_BYTES: Final = 1 << 20
 PACK_BYTES: Final = 32 << 20
@@ -64,7 +61,8 @@ class Entry(Value, frozen=True, kw_only=True):
         target: what a link leads to.
         code_digest: the hash of the file that the job's code had at this path, if it had one.
         upstream: the name of the job that lends the file, if it is not the job's own.
-        found_size: how much of a log the attempt found and left as it was.
+        is_appended: whether the attempt has only added to a log, which may be new.
+        found_size: how much of a log the attempt found, under this name or before a rotation.
         added_digest: the hash of the rest of such a log.
         joined: the parts of a log to which attempts have added side by side. `digest` is then
             derived from their hashes.
@@ -82,6 +80,7 @@ class Entry(Value, frozen=True, kw_only=True):
     target: str = ""
     code_digest: str = ""
     upstream: str = ""
+    is_appended: bool = False
     found_size: int = 0
     added_digest: str = ""
     joined: tuple[Part, ...] = ()
@@ -92,6 +91,14 @@ class Entry(Value, frozen=True, kw_only=True):
         if self.joined or not self.size:
             return self.joined
         return (Part(self.pack or self.digest, self.offset, self.size, self.digest),)
+
+    @property
+    def added_parts(self) -> tuple[Part, ...]:
+        """The parts of a log that its attempt has written."""
+        if not self.found_size:
+            return self.parts
+        offset, size = self.offset + self.found_size, self.size - self.found_size
+        return (Part(self.pack or self.digest, offset, size, self.added_digest),) if size else ()
 
     def chunks(self, paths: Mapping[str, Path]) -> Iterator[bytes]:
         """Yield the file's bytes, given the path of each part's content. It blocks."""
@@ -127,7 +134,8 @@ def decode_layer(data: bytes) -> Layer:
 
 def _has_valid_parts(entry: Entry) -> bool:
     return 0 <= entry.found_size <= entry.size and all(
-        DIGEST.fullmatch(part.content) and min(part.offset, part.size) >= 0 for part in entry.parts
+        DIGEST.fullmatch(part.content) and min(part.offset, part.size) >= 0
+        for part in (*entry.parts, *entry.added_parts)
     )
 
 
@@ -136,69 +144,12 @@ def content_of(layer: Layer) -> set[str]:
     return {part.content for entry in layer.values() for part in entry.parts}
 
 
-def merge(commits: Iterable[Iterable[Layer]]) -> Layer:
-    """Apply the layers of each commit in turn.
-
-    The state machine records no two changes of the same file's version, unless both steps have
-    created it with the same content, or it is a log, which gets the lines of both.
-    """
-    entries: Layer = {}
-    for layers in commits:
-        for layer in layers:
-            for path, entry in layer.items():
-                _apply(entries, path, entry)
-    return entries
-
-
-async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) -> Layer:
-    """Return the result of some commits, given a function that fetches a layer by its hash."""
-    if not commits:
-        return {}
-    data = {digest: await read(digest) for layers in commits for digest in layers}
-    decoded = ((decode_layer(data[digest]) for digest in layers) for layers in commits)
-    return await asyncio.to_thread(merge, decoded)
-
-
-def _apply(entries: Layer, path: str, entry: Entry) -> None:
-    current = entries.get(path)
-    if entry.upstream:  # the node has already compared it with the job's own
-        entries[path] = entry
-    elif entry.replaces == entry.version:  # a new time gives way to another step's real change
-        if current and current.version == entry.version:
-            entries[path] = entry
-    elif current and current.version != entry.replaces:
-        entries[path] = _after_unseen_change(path, entry, current)
-    elif entry.kind is Kind.DELETED and not entry.code_digest:  # there is nothing left to hide
-        entries.pop(path, None)
-    else:
-        entries[path] = entry
-
-
-def _after_unseen_change(path: str, entry: Entry, current: Entry) -> Entry:
-    """Return the state of a path that an attempt has changed without seeing its `current` one."""
-    if not is_log(path):  # both have created the same file, which may have changed since
-        return current
-    if entry.kind is not Kind.FILE or current.kind is not Kind.FILE:
-        return entry
-    added = entry.parts
-    if entry.found_size:
-        offset, size = entry.offset + entry.found_size, entry.size - entry.found_size
-        added = (Part(added[0].content, offset, size, entry.added_digest),) if size else ()
-    joined = Entry(
-        kind=Kind.FILE,
-        mode=entry.mode,
-        modified_ns=max(current.modified_ns, entry.modified_ns),
-        size=current.size + sum(part.size for part in added),
-        digest=hashlib.sha256(f"{current.digest}{entry.digest}".encode()).hexdigest(),
-        code_digest=entry.code_digest,
-        joined=current.parts + added,
-    )
-    return joined.succeeding(current)
-
-
 def as_first_layer(entries: Mapping[str, Entry]) -> Layer:
     """Return merged entries as a layer that needs no earlier one. They keep their versions."""
-    return {path: structs.replace(entry, replaces="") for path, entry in entries.items()}
+    return {
+        path: structs.replace(entry, replaces="", is_appended=False, found_size=0, added_digest="")
+        for path, entry in entries.items()
+    }
 
 
 class Packer:

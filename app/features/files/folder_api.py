@@ -99,6 +99,7 @@ async def download_folder_file(
 ) -> Response:
     """Download a file of a job's working folder."""
     job = _job(request, ref, "job:update")
+    check(request, "command:run", job.namespace)
     entry = (await _entries(request, job, run, before=before)).get(name)
     if entry is None or entry.kind is not Kind.FILE:
         raise not_found("file", name, "list the working folder to see its files")

@@ -28,8 +28,8 @@ from engine.files.folder_layers import (
     content_of,
     decode_layer,
     encode_layer,
-    read_state,
 )
+from engine.files.folder_merge import read_state
 from engine.files.store import Area, ContentId
 from engine.model.jobs.job import Job
 from engine.model.runs.working_folder import Commits, MergedCommits

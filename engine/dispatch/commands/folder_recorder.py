@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import hashlib
 import heapq
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import IO, Final, NamedTuple
 
 from msgspec import structs
@@ -24,6 +25,7 @@ from engine.files.folder_contents import (
     is_database,
     is_log,
     is_replaceable,
+    unrotated,
 )
 from engine.files.folder_layers import SMALL_BYTES, Entry, Kind, Layer, Packer, encode_layer
 from engine.files.names import name_problem, printable
@@ -138,9 +140,8 @@ class FolderRecorder:
 
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
-        if is_log(path) and (found_size := self._unchanged_size(path, file)):
-            added_digest = _digest_of(file, size - found_size)
-            entry = structs.replace(entry, found_size=found_size, added_digest=added_digest)
+        if is_log(path):
+            entry = self._with_found_part(path, file, size, entry)
         file.seek(0)
         if size >= SMALL_BYTES:
             digest = self._save(chunks_of(file))
@@ -151,6 +152,33 @@ class FolderRecorder:
             self._add(path, structs.replace(entry, digest=digest, size=len(content)))
             self._packer.add(path, content)
 
+    def _with_found_part(self, path: str, file: IO[bytes], size: int, entry: Entry) -> Entry:
+        """Return a log's entry with how much of its beginning the attempt was provided."""
+        found_size = self._unchanged_size(path, file)
+        is_appended = found_size == self._provided_size(path)
+        if not found_size and (base := unrotated(path)) != path:
+            # A rotation renames the older logs as they are, and the newest with more lines.
+            renamed = self._provided_logs.get((base, size), ())
+            sizes = (self._unchanged_size(source, file) for source in (*renamed, base))
+            found_size = next(filter(None, sizes), 0)
+            is_appended &= not found_size
+        added_digest = _digest_of(file, size - found_size) if found_size else ""
+        return structs.replace(
+            entry, is_appended=is_appended, found_size=found_size, added_digest=added_digest
+        )
+
+    @cached_property
+    def _provided_logs(self) -> dict[tuple[str, int], list[str]]:
+        """The logs with which the attempt started, by their name before a rotation and size."""
+        logs = defaultdict[tuple[str, int], list[str]](list)
+        for path in filter(is_log, (*self._start.code, *self._start.stored)):
+            logs[unrotated(path), self._provided_size(path)].append(path)
+        return logs
+
+    def _provided_size(self, path: str) -> int:
+        provided = self._start.code.get(path) or self._start.stored.get(path)
+        return provided.size if provided else 0
+
     def mode_of(self, path: str) -> int | None:
         """Return the permissions with which a file was provided, or None for a new one."""
         if member := self._start.code.get(path):
@@ -159,10 +187,7 @@ class FolderRecorder:
         return entry.mode if entry and entry.kind is Kind.FILE else None
 
     def _has_same_content(self, path: str, file: IO[bytes], size: int) -> bool:
-        provided = self._start.code.get(path) or self._start.stored.get(path)
-        if provided is None or provided.size != size:
-            return False
-        return self._unchanged_size(path, file) == size
+        return self._provided_size(path) == size and self._unchanged_size(path, file) == size
 
     def _unchanged_size(self, path: str, file: IO[bytes]) -> int:
         """Return the size of the provided file if `file` begins with it, and read that far."""

@@ -20,7 +20,8 @@ from engine.dispatch.commands.launch import Account
 from engine.dispatch.commands.work_area import hand_over
 from engine.files.code_archive import open_archive
 from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above
-from engine.files.folder_layers import Entry, Kind, Layer, read_state
+from engine.files.folder_layers import Entry, Kind, Layer
+from engine.files.folder_merge import read_state
 from engine.files.store import SaveContent
 from engine.model.runs.working_folder import Commits
 

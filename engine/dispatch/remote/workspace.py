@@ -34,7 +34,8 @@ from engine.dispatch.remote.working_folder import ArchivedFolder, add_stored
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact
 from engine.files.code_archive import lock_of, open_archive
-from engine.files.folder_layers import content_of, read_state
+from engine.files.folder_layers import content_of
+from engine.files.folder_merge import read_state
 from engine.files.store import Area
 from engine.logs.writer import LogWriter
 from engine.model.runs.report import NO_REPORT, AttemptReport

@@ -70,7 +70,7 @@ def test_after_a_move_a_query_names_the_days_that_the_new_team_cannot_read(tmp_p
         assert query_total(node, "shop/sales", f"run_date = '{day(1)}'", team) == 100
 
 
-def test_a_viewer_cannot_read_a_token_that_a_program_saved_in_its_folder(tmp_path, monkeypatch):
+def test_only_those_who_may_change_a_command_read_the_token_in_its_folder(tmp_path, monkeypatch):
     monkeypatch.setitem(HTTP.headers, "Authorization", f"Bearer {ADMIN_KEY}")
     monkeypatch.setenv("CHRONOS_API_KEY", ADMIN_KEY)
     auth = {"type": "api_key", "keys": [{"name": "admin", "key": ADMIN_KEY}]}
@@ -86,4 +86,5 @@ def test_a_viewer_cannot_read_a_token_that_a_program_saved_in_its_folder(tmp_pat
             return HTTP.get(url, headers={"Authorization": f"Bearer {key['secret']}"})
 
         assert download("viewer").status_code == 403
-        assert download("developer").text == "t0ken\n"
+        assert download("developer").status_code == 403
+        assert download("admin").text == "t0ken\n"

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 from contextlib import closing
+from itertools import permutations
 from pathlib import Path
 
 import pytest
@@ -179,6 +180,32 @@ async def test_a_log_gets_the_lines_of_parallel_steps_once(machine, origin):
     added = await machine.output(f"tail -n +{int(before) + 1} sent.log", commits)
     assert added.split() == [*"aabcd"]
     assert (await machine.run("cat sent.log > /dev/null", commits)).folder is None
+
+
+ROTATE = "mv app.log.1 app.log.2; echo $N >> app.log; mv app.log app.log.1; echo $N$N > app.log"
+APPEND = "echo $N >> app.log"
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        ((ROTATE, ROTATE, ROTATE), "a aa b bb c cc old older"),
+        ((APPEND, ROTATE, APPEND), "a b bb c old older"),
+        ((APPEND, "rm app.log"), "a older"),
+        ((APPEND, "rm app.log", "rm app.log"), "a older"),
+        ((APPEND, "echo $N > app.log"), "a b older"),
+        (("rm app.log", "rm app.log"), "older"),
+    ],
+)
+async def test_a_step_rotates_or_deletes_only_the_lines_that_it_found(machine, lines, expected):
+    await machine.output("echo older > app.log.1; echo old > app.log")
+    layers = [
+        (await machine.run(f"N={name}; {line}", machine.commits)).folder.layer
+        for name, line in zip("abc", lines, strict=False)
+    ]
+    for order in permutations(layers):
+        found = await machine.output("cat app.log*", (*machine.commits, order))
+        assert sorted(found.split()) == expected.split()
 
 
 async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_path):
