@@ -35,6 +35,15 @@ def count():
     return days
 """
 
+ROTATING = """
+import logging.handlers, sys
+
+handler = logging.handlers.RotatingFileHandler("app.log", maxBytes=200, backupCount=20)
+logging.root.addHandler(handler)
+for line in range(3):
+    logging.error(f"day{open(sys.argv[2]).read()}-{sys.argv[1]}-line{line}")
+"""
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
@@ -407,6 +416,27 @@ def test_a_redaction_deletes_a_folder_s_logs_and_names_its_data(project, tmp_pat
     project.ctl("job", "folder", "leaking", "dump.sql", "--clear", "--yes")
     assert redact().exit_code == 0
     assert stored(project, "leaking", "count") == "7\n"
+
+
+def test_a_week_of_parallel_steps_rotates_a_log_that_a_redaction_then_searches(project, tmp_path):
+    project.write({"write.py": ROTATING})
+    steps = {name: f"python3 write.py {name} {tmp_path}/day" for name in "abc"}
+    project.apply(workflow("rotating", **steps))
+    for number in range(7):
+        (tmp_path / "day").write_text(str(number))
+        project.succeed("rotating")
+
+    def lines():
+        shutil.rmtree(saved := tmp_path / "saved", ignore_errors=True)
+        project.ctl("job", "folder", "rotating", "--to", saved)
+        return sorted(line for log in saved.glob("app.log*") for line in log.read_text().split())
+
+    written = [f"day{n}-{name}-line{i}" for n in range(7) for name in "abc" for i in range(3)]
+    assert lines() == written
+    done = project.try_ctl("access", "audit", "redact", "--job", "rotating", typed=written[-1])
+    assert done.exit_code == 0, done.output
+    assert written[-1] not in lines()
+    assert written[0] in lines()
 
 
 def test_a_redaction_finds_paths_and_goes_on_after_an_unreadable_folder(project):
