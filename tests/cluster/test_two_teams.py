@@ -179,11 +179,14 @@ def test_resources_are_suspended_when_their_owner_leaves_the_other_team(world: W
     root, ann, bob = world.root, world.add_user("ann"), world.add_user("bob")
     for team in ("alpha", "beta"):
         root.call("PATCH", f"teams/{team}", {"members": {"ann": "operator", "bob": "operator"}})
+    # The plugin adds a header to every job of its team, which a report cannot take.
+    root.call("PATCH", "plugins/beta-known", {"on_error": "ignore"})
     world.wait_for_nodes()
     with closing(MockServer("shared")) as server:
         resources = SharedResources(world, ann, server)
         resources.assert_working()
-        assert ann.run("beta/ann-report")["status"] == "success"
+        report = ann.run("beta/ann-report")
+        assert report["status"] == "success", report["error"]
 
         with event_stream(ann) as lines:
             root.call("PATCH", "teams/alpha", {"members": {"ann": None}})
