@@ -142,21 +142,24 @@ async def test_a_team_gets_no_other_teams_runs_through_a_scheduled_report(node, 
 
     team = await issue_key(node.client, "team", ["operator"], "shop")
     await node.post("queries", {"name": "failed", "namespace": "shop", "sql": FAILED}, team)
-    assert "may not read all namespaces" in (await node.run({"kind": "shop/failed"})).error
+    everywhere = {"namespace": ""}
+    refused = await node.run({"kind": "shop/failed"} | everywhere)
+    assert "may not read all namespaces" in refused.error
 
     await node.post("queries", {"name": "log", "namespace": "shop", "sql": "FROM audit"})
     assert "reads audit" in (await node.run({"kind": "shop/log", "namespace": "shop"})).error
 
-    assert record_of((await node.run({"kind": "failures"})).response).summary == ""
+    assert record_of((await node.run({"kind": "failures"} | everywhere)).response).summary == ""
     cast = "SELECT job::INT FROM runs WHERE namespace = 'secret'"
     await node.post("queries", {"name": "cast", "namespace": "shop", "sql": cast})
-    assert (await node.run({"kind": "shop/cast"})).error.endswith("on demand to see why")
+    failed = await node.run({"kind": "shop/cast"} | everywhere)
+    assert failed.error.endswith("on demand to see why")
     assert mail == []
 
 
 @pytest.mark.slow
 async def test_a_summary_is_listed_only_for_those_who_may_read_what_it_covers(node):
-    result = await node.run({"kind": "failures"})
+    result = await node.run({"kind": "failures", "namespace": ""})
     run = (await node.post("jobs/shop/report-0/trigger", {}))["id"]
     node.api_node.begin(run)
     node.api_node.finish(run, response=result.response)
@@ -193,9 +196,10 @@ async def test_a_missing_report_and_a_late_one_fail_their_attempt(node):
 @pytest.mark.slow
 async def test_a_report_has_the_runs_that_were_recorded_just_before_it(node):
     await node.post("queries", {"name": "failed", "namespace": "shop", "sql": FAILED})
-    ended = rfc3339(node.api_node.clock.now_us() - 1)
-    run = {"namespace": "shop", "job_name": "a", "status": "failed", "completed_at": ended}
+    failure = {"namespace": "shop", "status": "failed"}
+    failure["completed_at"] = rfc3339(node.api_node.clock.now_us() - 1)
     for count in (3, 4, 5):
+        run = failure | {"job_name": f"job-{count}"}
         await node.post("history/import", {"label": f"new-{count}", "executions": [run]})
         result = await node.run({"kind": "shop/failed", "namespace": "shop"})
         assert record_of(result.response).summary == f"Failed: {count} rows."
