@@ -12,7 +12,7 @@ from typing import Final
 
 from engine.model.jobs.job import JobSpec
 
-_FIELD_LEVELS: Final = {"fresh": 8}
+_FIELD_LEVELS: Final = {"fresh": 8, "sealed": 8}
 """The level of each job field that came after `OLDEST_LEVEL`. Default values need no level."""
 _DEFAULT_SPEC: Final = JobSpec(name="-", schedule="@daily")
 
@@ -22,6 +22,9 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
 
     Return 0 and "" if the job uses no such feature.
     """
+    nodes = spec.target.options["nodes"].values() if spec.target and spec.is_workflow else ()
+    if any(not isinstance(node.get("undoes", ""), str) for node in nodes):
+        return 8, "a list in the field undoes of a step"
     requirements = (
         (level, f"the field {name} of a job")
         for name, level in _FIELD_LEVELS.items()

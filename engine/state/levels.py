@@ -28,6 +28,7 @@ class LiveRules:
         self.follows_renames_in_texts: Final = level >= 8
         self.has_only_current_records: Final = level >= 8
         self.keeps_deleted_jobs: Final = level >= 8
+        self.seals_job_credentials: Final = level >= 8
         self.runs_lines_after_outages: Final = level >= 8
         self.remembers_released_machines: Final = level >= 8
         self.conditions_guard_steps: Final = level >= 8
@@ -35,6 +36,7 @@ class LiveRules:
         self.has_vault_wildcards: Final = level >= 8
         self.holds_back_built_in_alerts: Final = level >= 8
         self.notes_emptied_backups: Final = level >= 8
+        self.presumes_undone_steps: Final = level >= 8
         self.notes_abandoned_events: Final = level >= 8
 
 

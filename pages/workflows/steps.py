@@ -54,6 +54,8 @@ class StepPart:
 
     def put(self, name: str, value: Any) -> None:
         """Set a field of the step, or remove it if `value` is None."""
+        if name == "undoes" and value == "[]":  # the form shows this field as text
+            value = []
         self.drawing.put((*self.path, name), value)
 
     def put_secret(self, name: str, value: str, *, is_stored: bool) -> None:

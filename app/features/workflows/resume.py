@@ -211,8 +211,13 @@ class ResumePlanner:
             requested=options.restart_from,
             marked=marked,
             outdated=outdated_steps(graph, past.steps, past.start.steps).difference(work.marks),
+            intact=options.reuse if self._view.rules().presumes_undone_steps else graph.nodes,
         )
         repeats = changes.propagate(repeats_of, unsuccessful)
+        changed = {
+            node: f"the cleanup step {cleanup} may have undone it"
+            for node, cleanup in repeats.cleaned_up.items()
+        } | changes.reasons
         # A new mark stands, but a cleanup must follow the setup that is now repeated.
         standing = [node for node in marks if not graph.nodes[node].undoes]
         done = past.checkpoint(graph, sub_runs, changes.relisted)
@@ -221,8 +226,8 @@ class ResumePlanner:
 
         step_risks = StepRisks(self._view, job, past, self._is_deleted)
         risks += [*sub_risks, *step_risks.of_ambiguous_ends(), *step_risks.of_removed_steps()]
-        risks += step_risks.of_duplicates(repeats.duplicated - {*marks}, marked, changes.reasons)
-        reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changes.reasons
+        risks += step_risks.of_duplicates(repeats.duplicated - {*marks}, marked, changed)
+        reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changed
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
         steps = preview_steps(graph, checkpoint, reasons)

@@ -9,6 +9,7 @@ from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.targets.workflow import Node
 from engine.model.workflows.workflow import (
+    does_work,
     graph_of,
     is_inline_step,
     job_run_by,
@@ -91,4 +92,4 @@ class StepRisks:
 
 
 def _sends_request(step: Node) -> bool:
-    return not step.compensates and (is_inline_step(step) or step.type in ("job", "sub_workflow"))
+    return not step.compensates and does_work(step)

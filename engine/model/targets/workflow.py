@@ -77,9 +77,9 @@ class Node(Checked):
     """How many of the step's entries or workers run at the same time."""
     compensates: str = ""
     """The step that this step undoes, if that step succeeded and the workflow run fails."""
-    undoes: str = ""
-    """The earlier step that this cleanup step undoes. A resume or retry repeats that step if work
-    between the two must run again."""
+    undoes: str | tuple[str, ...] = ""
+    """The earlier step or steps that this cleanup step undoes, or [] for none. A resume or retry
+    repeats them if work before the cleanup must run again. By default, it repeats all of them."""
     position: Position | None = None
     """Where the editor shows the step."""
     timeout: Duration = ""
@@ -96,6 +96,13 @@ class Node(Checked):
     """The semaphores from which a step that sends a request takes a permit."""
     on_full: str = ""
     """What the step does if a semaphore is full: wait or skip."""
+
+    @property
+    def undone_steps(self) -> tuple[str, ...] | None:
+        """The steps in `undoes`, or None if the field is not set."""
+        if isinstance(self.undoes, str):
+            return (self.undoes,) if self.undoes else None
+        return self.undoes
 
     @model_serializer(mode="wrap")
     def _omit_defaults(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
@@ -290,10 +297,9 @@ class WorkflowSteps(Options):
         if cycle := _cycle(before):
             raise ValueError(f"the steps form a cycle: {' -> '.join(cycle)}")
         for name, node in self.nodes.items():
-            if node.undoes and not _precedes(node.undoes, name, before):
-                raise ValueError(
-                    f"{name} undoes {node.undoes[:70]!r}, which is not an earlier step"
-                )
+            for step in node.undone_steps or ():
+                if not _precedes(step, name, before):
+                    raise ValueError(f"{name} undoes {step[:70]!r}, which is not an earlier step")
         return self
 
 

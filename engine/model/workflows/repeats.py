@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from graphlib import TopologicalSorter
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from engine.model.workflows.workflow import Graph
+from engine.core.graphs import reachable
+from engine.model.workflows.workflow import Graph, does_work
 
 
 class Repeats(NamedTuple):
@@ -17,10 +18,12 @@ class Repeats(NamedTuple):
         steps: the steps whose earlier results are discarded.
         duplicated: those whose effect was not undone, and that neither the user nor an edge from a
             failed step asks to repeat. An `at_most_once` step among them needs the user's consent.
+        cleaned_up: those that a cleanup step without `undoes` may have undone, with that step.
     """
 
     steps: set[str]
     duplicated: set[str]
+    cleaned_up: Mapping[str, str] = {}
 
 
 def steps_to_repeat(
@@ -33,6 +36,7 @@ def steps_to_repeat(
     changed: Collection[str] = (),
     marked: Collection[str] = (),
     outdated: Collection[str] = (),
+    intact: Collection[str] = (),
 ) -> Repeats:
     """Return the steps that failed, were undone or have changed, and those that follow them.
 
@@ -45,6 +49,7 @@ def steps_to_repeat(
         changed: the steps that would be given another definition or other values.
         marked: the steps that a user marked as done, skipped or repaired separately.
         outdated: the steps that a retry would have repeated, if it had reached them.
+        intact: the steps that no cleanup step has undone, unless it names them.
     """
     succeeded = {*effective, *marked}.difference(failed)
     unblocked = {
@@ -55,12 +60,19 @@ def steps_to_repeat(
     begun = {*effective, *partial}
     undone = {name for name, compensation in graph.undoing.items() if compensation in begun}
     repeated = expected | graph.with_descendants([*undone, *changed])
-    while setups := _needed_setups(graph, repeated & begun, affected | repeated) - undone:
+    unconfirmed, cleaned_up = begun.difference(marked, intact), dict[str, str]()
+    while True:  # a repeated step can in turn need what another cleanup step has undone
+        running = affected | repeated
+        setups = _needed_setups(graph, repeated & begun, running) - undone
+        presumed = _presumed_setups(graph, repeated & begun, running, unconfirmed - repeated)
+        if not (setups or presumed):
+            break
         undone |= setups
-        repeated |= graph.with_descendants(setups).difference(marked) | setups
+        cleaned_up |= presumed
+        repeated |= graph.with_descendants([*setups, *presumed]).difference(marked) | setups
     duplicated = (repeated & begun) - expected - undone
     stale = graph.following([*failed, *marked]).difference(marked)
-    return Repeats(repeated | computed_steps(graph, stale), duplicated)
+    return Repeats(repeated | computed_steps(graph, stale), duplicated, cleaned_up)
 
 
 def computed_steps(graph: Graph, steps: Iterable[str]) -> set[str]:
@@ -71,10 +83,55 @@ def computed_steps(graph: Graph, steps: Iterable[str]) -> set[str]:
 def _needed_setups(graph: Graph, cleanups: set[str], running: set[str]) -> set[str]:
     """Return the steps that `cleanups` undid, unless all work before the cleanup is finished."""
     return {
-        graph.nodes[name].undoes
+        setup
         for name in cleanups
-        if graph.nodes[name].undoes and any(edge.node in running for edge in graph.before[name])
+        if any(edge.node in running for edge in graph.before.get(name, ()))
+        for setup in graph.nodes[name].undone_steps or ()
     }
+
+
+def _presumed_setups(
+    graph: Graph, ran: set[str], running: set[str], candidates: set[str]
+) -> dict[str, str]:
+    """Return the `candidates` that a cleanup without `undoes` may have undone, each with that step.
+
+    A cleanup begins at a step that runs after a failure, and ends at the first that has `undoes`.
+    """
+
+    def undeclared(names: Iterable[str]) -> list[str]:
+        return [name for name in names if graph.nodes[name].undone_steps is None]
+
+    def undeclared_after(name: str) -> list[str]:
+        return undeclared(edge.node for edge in graph.after.get(name, ()))
+
+    presumed: dict[str, str] = {}
+    for first in undeclared(graph.before) if candidates else ():
+        join = graph.nodes[first].condition
+        if not any(
+            edge.node in running and _runs_after_failure(join, edge.when)
+            for edge in graph.before[first]
+        ):
+            continue
+        steps = (name for name in reachable([first], undeclared_after) if name in ran)
+        if cleanup := next((name for name in steps if does_work(graph.nodes[name])), ""):
+            earlier = graph.preceding(first) & candidates
+            presumed |= {name: cleanup for name in earlier if does_work(graph.nodes[name])}
+    return presumed
+
+
+def with_harmless_cleanups(workflow: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the nodes of a workflow's document, in which a cleanup undoes only what it names."""
+    nodes = dict(workflow["nodes"])
+    for edge in workflow.get("edges", ()):
+        node = nodes[name := edge["target_node"]]
+        if _runs_after_failure(node.get("condition", ""), edge.get("condition", "")):
+            nodes[name] = node | {"undoes": node.get("undoes") or []}
+    return nodes
+
+
+def _runs_after_failure(join: str, when: str) -> bool:
+    """Return whether a step with the condition `join` follows a failure along an edge."""
+    return join.endswith("complete") or when in ("complete", "failure")
 
 
 def _reactions(
@@ -87,9 +144,8 @@ def _reactions(
     before = {name: [edge.node for edge in graph.before.get(name, ())] for name in affected}
     repeated = {*outdated}
     for name in filter(before.get, TopologicalSorter(before).static_order()):
-        awaits_any_end = graph.nodes[name].condition.endswith("complete")
         reacts = any(
-            (awaits_any_end or edge.when in ("complete", "failure"))
+            _runs_after_failure(graph.nodes[name].condition, edge.when)
             and edge.node in affected
             and (edge.node in repeated or edge.node not in succeeded)
             for edge in graph.before[name]

@@ -293,6 +293,11 @@ def is_inline_step(node: Node) -> bool:
     return node.type not in CONFIGS
 
 
+def does_work(node: Node) -> bool:
+    """Return whether a step sends a request or runs a job, and so can change something."""
+    return is_inline_step(node) or node.type in ("job", "sub_workflow")
+
+
 def is_instant_step(node: Node) -> bool:
     """Return whether a workflow step finishes as soon as it starts."""
     return node.type in INSTANT_STEP_TYPES and not node.each

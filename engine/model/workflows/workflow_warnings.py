@@ -27,7 +27,6 @@ def workflow_warnings(
     graph = Graph(steps)
     return [
         *_waits_beyond_timeout(graph, spec.timeout_us),
-        *_cleanup_without_undoes(graph),
         *_shared_run_id(graph),
         *_timeout_not_inherited(spec, graph),
         *_undeclared_outputs(spec, graph, find),
@@ -86,24 +85,6 @@ def _timeout_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
                 "because steps do not inherit the workflow's timeout"
             )
             yield Problem(f"nodes.{name}.timeout", reason, "set a timeout on the step")
-            return
-
-
-def _cleanup_without_undoes(graph: Graph) -> Iterator[Problem]:
-    """Warn about the first cleanup step that may undo a step which a resume would reuse."""
-    for name, edges in graph.before.items():
-        awaits_any_end = graph.nodes[name].condition.endswith("complete")
-        guarded = (edge.node for edge in edges if awaits_any_end or edge.when == "complete")
-        step = next(filter(graph.before.get, guarded), None)
-        if step is None or graph.nodes[name].undoes:
-            continue
-        if not any(graph.nodes[later].undoes for later in graph.following([name])):
-            reason = (
-                f"cleanup step {name} names no step that it undoes, so a resume or retry "
-                f"repeats {step} without the steps before it"
-            )
-            hint = "if it undoes one of them, set undoes to that step"
-            yield Problem(f"nodes.{name}.undoes", reason, hint)
             return
 
 

@@ -29,6 +29,7 @@ from engine.model.jobs.job import (
 )
 from engine.model.jobs.pipelines import pipeline_file
 from engine.model.targets.shell_command import POSIX_SHELL
+from engine.model.workflows.repeats import with_harmless_cleanups
 from engine.model.workflows.workflow import is_step
 from engine.model.workflows.workflow_document import SCRIPT
 from engine.state.state import State
@@ -69,7 +70,7 @@ def with_former_defaults(job: Job) -> Job:
 def _with_explicit_steps(workflow: JobSpec) -> JobSpec:
     """Convert each inline step, both as its user wrote it and as it is sent."""
     assert workflow.target is not None
-    steps, nodes = dict(workflow.steps), dict(workflow.target.options["nodes"])
+    steps, nodes = dict(workflow.steps), with_harmless_cleanups(workflow.target.options)
     is_pipeline = bool(pipeline_file(workflow))  # each step is one program, in any shell
     for name, step in workflow.steps.items():
         node = nodes[name]
@@ -99,7 +100,7 @@ def with_former_defaults_in(
     protocol = version["dispatch"]["type"]
     options = version["dispatch"][protocol]
     if protocol == WORKFLOW:
-        nodes = options["nodes"].items()
+        nodes = with_harmless_cleanups(options).items()
         implied = {"nodes": {name: _recorded_step(node, version, settings) for name, node in nodes}}
     else:
         implied = _implied_options(protocol, options)

@@ -128,7 +128,7 @@ def sub_run_checkpoint(flow: Flow, part: Part, job: Job) -> Checkpoint | None:
 def prepare_retry(flow: Flow, graph: Graph, rules: Rules) -> None:
     """Keep the results of a failed attempt that the next one reuses, and discard the others."""
     if rules.repeats_undone_steps:
-        repeated = _repeats(flow, graph, flow.effective).steps
+        repeated = _repeats(flow, graph, flow.effective, rules).steps
         repeated.update(graph.undoing.values())
         flow.undone = {}
         for name in repeated:
@@ -148,9 +148,15 @@ def prepare_retry(flow: Flow, graph: Graph, rules: Rules) -> None:
             items.left, items.failed = dict.fromkeys(sorted(items.failed | items.left)), {}
 
 
-def _repeats(flow: Flow, graph: Graph, effective: set[str]) -> Repeats:
-    partial = partly_done(flow.sub_runs)
-    return steps_to_repeat(graph, flow.failed, effective, partial=partial, marked=flow.marks)
+def _repeats(flow: Flow, graph: Graph, effective: set[str], rules: Rules) -> Repeats:
+    return steps_to_repeat(
+        graph,
+        flow.failed,
+        effective,
+        partial=partly_done(flow.sub_runs),
+        marked=flow.marks,
+        intact=() if rules.presumes_undone_steps else graph.nodes,
+    )
 
 
 def retry_obstacle(state: State, run: Execution) -> str:
@@ -167,7 +173,7 @@ def retry_obstacle(state: State, run: Execution) -> str:
     graph = graph_of(workflow)
     # Compensations start because no retry follows, so they must not change the answer.
     effective = flow.effective.difference(graph.undoing.values())
-    for name in sorted(_repeats(flow, graph, effective).duplicated):
+    for name in sorted(_repeats(flow, graph, effective, state.rules).duplicated):
         if _is_at_most_once(state, workflow, name):
             return f"; not retried, because step {name} is at_most_once and would run again"
     return ""
@@ -208,7 +214,7 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
         key = NO_ENTRY if part.item < 0 else _keys(flow.items[part.node])[part.item]
         graph, done = graph_of(event.job), _finished_work(inner, step, event.job)
         if state.rules.repeats_undone_steps:
-            repeats = _repeats(inner, graph, inner.effective)
+            repeats = _repeats(inner, graph, inner.effective, state.rules)
         else:
             from engine.state.migrations.workflow_repeats import former_sub_run_repeats
 

@@ -92,3 +92,12 @@ def test_a_cluster_takes_its_zone_only_from_its_first_machine(first, zone):
     for node, timezone in (("one", first), ("two", "Europe/Berlin"), ("one", "Europe/Berlin")):
         machine.ok(RegisterNode(node=node, timezone=timezone, **addresses))
     assert machine.view.timezone == zone
+
+
+@pytest.mark.parametrize(("fields", "undoes"), [({}, []), ({"undoes": "a"}, "a")])
+def test_a_cleanup_step_still_undoes_only_what_it_names(fields, undoes):
+    step = {"type": "http", "config": {"url": URL}}
+    nodes = {"a": step, "b": step, "c": step | fields}
+    spec = upgraded(parsed(nodes=nodes, edges=["a -> b", "b -> c: complete"]))
+    stored = spec.target.options["nodes"]
+    assert [node.get("undoes") for node in stored.values()] == [None, None, undoes]

@@ -172,6 +172,7 @@ def test_tasks_and_trigger_rules_become_steps_and_edges() -> None:
     assert (first["config"]["run"], first["config"]["user"]) == ("date", "etl")
     assert first["config"]["env"] == {"A": "1"}
     assert (second["timeout"], third["condition"]) == ("60s", "all_complete")
+    assert (third["undoes"], "undoes" in second) == ([], False)
     assert job_of(row)["dispatch"]["workflow"]["edges"] == [
         {"source_node": "a-b", "target_node": "c"},
         {"source_node": "a-b", "target_node": "d", "condition": "complete"},

@@ -5,8 +5,6 @@ import pytest
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
 from tests.kit.features.workflows import (
-    BACKUP,
-    BACKUP_EDGES,
     PATH,
     Workflows,
     call,
@@ -241,8 +239,6 @@ DELAYS = {name: {"type": "delay", "config": {"duration": "20h"}} for name in "ab
     [
         (DELAYS, ["a -> b"], "but the run times out after 24h"),
         (DELAYS, [], ""),
-        (BACKUP | {"unmount": call("unmount")}, BACKUP_EDGES, "unmount names no step"),
-        (BACKUP, BACKUP_EDGES, ""),
     ],
 )
 async def test_a_surprising_definition_produces_a_warning(workflows, nodes, edges, warning):

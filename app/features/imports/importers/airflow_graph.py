@@ -17,6 +17,7 @@ from app.features.imports.importers.airflow_runner import SKIPPED, VARIABLES, ai
 from app.features.imports.importers.airflow_tasks import NO_TIMEOUT, Task, task_names
 from app.features.imports.importers.importer import ImportOptions
 from engine.model.jobs.job import Document
+from engine.model.workflows.repeats import with_harmless_cleanups
 
 _INVALID_NODE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9_-]+")
 _NODE_ID_MAX: Final = 56
@@ -134,6 +135,8 @@ class _GraphBuilder:
                 "tasks"
             )
         workflow: Document = {"nodes": self._nodes, "edges": self._edges}
+        # Clearing a failed task in Airflow repeats none of those before it.
+        workflow["nodes"] = with_harmless_cleanups(workflow)
         if self._in_airflow:
             workflow["variables"] = dict(VARIABLES)
         return TaskGraph(workflow, (*differs,), max(widths.values(), default=0), bool(sequential))

@@ -31,6 +31,7 @@ from app.features.imports.importers.source_fields import SourceFields
 from app.features.imports.importers.unsupported import UnsupportedItem, convert_supported
 from engine.core import limits
 from engine.model.jobs.job import Document
+from engine.model.workflows.repeats import with_harmless_cleanups
 from engine.model.workflows.workflow_document import as_job
 from engine.timing.parse import MANUALLY
 
@@ -243,7 +244,7 @@ def _sequential_graph(steps: Sequence[Step], timeout: str, *, keeps_going: bool)
         {"source_node": first, "target_node": second, **condition}
         for first, second in pairwise(nodes)
     ]
-    return {"nodes": nodes, "edges": edges}
+    return {"nodes": with_harmless_cleanups({"nodes": nodes, "edges": edges}), "edges": edges}
 
 
 importers.register("rundeck")(
