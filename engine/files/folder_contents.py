@@ -22,7 +22,6 @@ _DBT_CACHE: Final = re.compile(
 )
 _DATABASE_SUFFIXES: Final = (".db", ".ddb", ".duckdb", ".sqlite", ".sqlite3")
 _LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
-_ROTATION: Final = re.compile(r"\.[\d_-]+$")
 _REPLACEABLE_SUFFIXES: Final = (
     *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js"),
     *(".lock", "-lock.json", "-lock.yaml", "-lock.yml"),
@@ -73,15 +72,6 @@ def is_log(path: str) -> bool:
     (True, False)
     """
     return _LOG.fullmatch(path) is not None
-
-
-def unrotated(log: str) -> str:
-    """Return the name that a log had before it was rotated.
-
-    >>> unrotated("etl.log.2"), unrotated("etl.log.2027-01-31"), unrotated("etl.log")
-    ('etl.log', 'etl.log', 'etl.log')
-    """
-    return _ROTATION.sub("", log)
 
 
 def is_replaceable(path: str) -> bool:

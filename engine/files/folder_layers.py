@@ -10,15 +10,16 @@ import hashlib
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from pathlib import Path
-from typing import Final
+from typing import IO, Final
 
 import msgspec
 from msgspec import structs
 
 from engine.core.errors import CorruptData
 from engine.core.value import Value
+from engine.files.folder_contents import is_log
 from engine.files.names import name_problem
-from engine.files.store import CHUNK_BYTES, SaveContent
+from engine.files.store import CHUNK_BYTES, SaveContent, chunks_of
 from engine.model.jobs.code import DIGEST
 
 SMALL_BYTES: Final = 1 << 20
@@ -62,8 +63,10 @@ class Entry(Value, frozen=True, kw_only=True):
         code_digest: the hash of the file that the job's code had at this path, if it had one.
         upstream: the name of the job that lends the file, if it is not the job's own.
         is_appended: whether the attempt has only added to a log, which may be new.
-        found_size: how much of a log the attempt found, under this name or before a rotation.
-        added_digest: the hash of the rest of such a log.
+        added: the lines that the attempt has written to a log.
+        moved_from: the log whose lines the attempt has moved here, as a rotation does.
+        includes: the versions of the changes in a merged log. A change that removes lines has
+            those of the log that its attempt found.
         joined: the parts of a log to which attempts have added side by side. `digest` is then
             derived from their hashes.
     """
@@ -81,8 +84,9 @@ class Entry(Value, frozen=True, kw_only=True):
     code_digest: str = ""
     upstream: str = ""
     is_appended: bool = False
-    found_size: int = 0
-    added_digest: str = ""
+    added: tuple[Part, ...] = ()
+    moved_from: str = ""
+    includes: tuple[str, ...] = ()
     joined: tuple[Part, ...] = ()
 
     @property
@@ -93,12 +97,8 @@ class Entry(Value, frozen=True, kw_only=True):
         return (Part(self.pack or self.digest, self.offset, self.size, self.digest),)
 
     @property
-    def added_parts(self) -> tuple[Part, ...]:
-        """The parts of a log that its attempt has written."""
-        if not self.found_size:
-            return self.parts
-        offset, size = self.offset + self.found_size, self.size - self.found_size
-        return (Part(self.pack or self.digest, offset, size, self.added_digest),) if size else ()
+    def is_only_touched(self) -> bool:
+        return self.version == self.replaces
 
     def chunks(self, paths: Mapping[str, Path]) -> Iterator[bytes]:
         """Yield the file's bytes, given the path of each part's content. It blocks."""
@@ -133,22 +133,26 @@ def decode_layer(data: bytes) -> Layer:
 
 
 def _has_valid_parts(entry: Entry) -> bool:
-    return 0 <= entry.found_size <= entry.size and all(
+    return all(
         DIGEST.fullmatch(part.content) and min(part.offset, part.size) >= 0
-        for part in (*entry.parts, *entry.added_parts)
+        for part in (*entry.parts, *entry.added)
     )
 
 
 def content_of(layer: Layer) -> set[str]:
     """Return the hashes of the files and packs to which a layer refers."""
-    return {part.content for entry in layer.values() for part in entry.parts}
+    return {part.content for entry in layer.values() for part in (*entry.parts, *entry.added)}
+
+
+def log_changes(layer: Layer) -> Layer:
+    """Return the entries of the logs that have more than a new time."""
+    return {path: layer[path] for path in filter(is_log, layer) if not layer[path].is_only_touched}
 
 
 def as_first_layer(entries: Mapping[str, Entry]) -> Layer:
     """Return merged entries as a layer that needs no earlier one. They keep their versions."""
     return {
-        path: structs.replace(entry, replaces="", is_appended=False, found_size=0, added_digest="")
-        for path, entry in entries.items()
+        path: structs.replace(entry, replaces="", includes=()) for path, entry in entries.items()
     }
 
 
@@ -160,12 +164,21 @@ class Packer:
         self._pack = bytearray()
         self._offsets: dict[str, int] = {}
 
+    def add_file(self, path: str, file: IO[bytes], size: int) -> tuple[int, str]:
+        """Store a file of any size. Return the size and hash, with which its entry is due next."""
+        file.seek(0)
+        if size >= SMALL_BYTES:
+            digest = self._save(chunks_of(file))
+            return file.tell(), digest
+        content = file.read(size)
+        self.add(path, content)
+        return len(content), hashlib.sha256(content).hexdigest()
+
     def add(self, path: str, content: bytes) -> None:
-        """Add the content of a file whose entry is in the layer."""
-        self._offsets[path] = len(self._pack)
-        self._pack += content
         if len(self._pack) >= PACK_BYTES:
             self.flush()
+        self._offsets[path] = len(self._pack)
+        self._pack += content
 
     def flush(self) -> None:
         if self._pack:

@@ -35,11 +35,11 @@ class AttemptLayer(Value, frozen=True, kw_only=True):
 
 
 class Creator(NamedTuple):
-    """The step that has created a file, when it ended, and a number for the content."""
+    """The step that has created a file, when it ended, and the key of an equal file, or 0."""
 
     step: str
     ended_us: Instant
-    content: int
+    twin_key: int
 
 
 @dataclass(slots=True)
@@ -80,22 +80,24 @@ class RunFolder:
         self.layers.setdefault(step, []).append(layer)
         if layer.is_success:
             self.replaced |= dict.fromkeys(layer.changes.replaced)
-            for key, content in layer.changes.created.items() if step else ():
-                self.creators[key] = Creator(step, layer.ended_us, content)
+            for key, twin_key in layer.changes.created.items() if step else ():
+                self.creators[key] = Creator(step, layer.ended_us, twin_key)
 
-    def clash_of(self, changes: FolderChanges, has_seen: Callable[[Creator], bool]) -> str:
+    def clash_of(self, changes: FolderChanges, follows: Callable[[Creator], bool]) -> str:
         """Return the error for a step's changes if they clash with another step's, or else ""."""
         clashes = {key for key in changes.replaced if key in self.replaced}
-        for key, content in changes.created.items():
+        for key, twin_key in changes.created.items():
             creator = self.creators.get(key)
             # A step may create a file again that an earlier one created, and another has deleted.
-            if creator and creator.content != content and not has_seen(creator):
+            if creator is None or follows(creator):
+                continue
+            if not twin_key or twin_key != creator.twin_key:
                 clashes.add(key)
         if name := changes.first_name_among(clashes):
             return (
                 f"a parallel step changed {name} in the working folder too; order the steps, set "
-                "parallel: 1 on a fan-out, give each its own file, delete it at the step's end, or "
-                "set fresh: true"
+                "parallel: 1 on a fan-out, give each its own file, write it in an earlier step, "
+                "delete it at the step's end, or set fresh: true"
             )
         return ""
 

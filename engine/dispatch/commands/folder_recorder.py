@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import hashlib
 import heapq
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Mapping, Sequence
-from functools import cached_property
 from typing import IO, Final, NamedTuple
 
 from msgspec import structs
@@ -14,6 +13,7 @@ from msgspec import structs
 from engine.core import limits
 from engine.core.english import abridged_list
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
+from engine.dispatch.commands.log_recorder import LogRecorder, ReadLog
 from engine.dispatch.commands.result_files import HAS_SECRET
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
@@ -25,11 +25,10 @@ from engine.files.folder_contents import (
     is_database,
     is_log,
     is_replaceable,
-    unrotated,
 )
-from engine.files.folder_layers import SMALL_BYTES, Entry, Kind, Layer, Packer, encode_layer
+from engine.files.folder_layers import Entry, Kind, Layer, Packer, encode_layer
 from engine.files.names import name_problem, printable
-from engine.files.store import CHUNK_BYTES, SaveContent, chunks_of
+from engine.files.store import SaveContent
 from engine.model.runs.working_folder import FolderChanges
 
 NAMES_MAX: Final = 20
@@ -68,7 +67,13 @@ class FolderRecorder:
     """
 
     def __init__(
-        self, start: FolderStart, secrets: Sequence[str], save: SaveContent, *, is_shared: bool
+        self,
+        start: FolderStart,
+        secrets: Sequence[str],
+        read_log: ReadLog,
+        save: SaveContent,
+        *,
+        is_shared: bool,
     ):
         self._is_shared = is_shared
         self._start, self._secrets, self._save = start, tuple(secrets), save
@@ -76,6 +81,7 @@ class FolderRecorder:
         self._search = FileSearch(secrets)
         self._layer: Layer = {}
         self._packer = Packer(self._layer, save)
+        self._logs = LogRecorder(start, read_log, save)
         self._present: set[str] = set()
         self._folders: set[str] = set()
         self._with_secrets: list[str] = []
@@ -141,43 +147,9 @@ class FolderRecorder:
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
         if is_log(path):
-            entry = self._with_found_part(path, file, size, entry)
-        file.seek(0)
-        if size >= SMALL_BYTES:
-            digest = self._save(chunks_of(file))
-            self._add(path, structs.replace(entry, digest=digest, size=file.tell()))
-        else:
-            content = file.read(size)
-            digest = hashlib.sha256(content).hexdigest()
-            self._add(path, structs.replace(entry, digest=digest, size=len(content)))
-            self._packer.add(path, content)
-
-    def _with_found_part(self, path: str, file: IO[bytes], size: int, entry: Entry) -> Entry:
-        """Return a log's entry with how much of its beginning the attempt was provided."""
-        found_size = self._unchanged_size(path, file)
-        is_appended = found_size == self._provided_size(path)
-        if not found_size and (base := unrotated(path)) != path:
-            # A rotation renames the older logs as they are, and the newest with more lines.
-            renamed = self._provided_logs.get((base, size), ())
-            sizes = (self._unchanged_size(source, file) for source in (*renamed, base))
-            found_size = next(filter(None, sizes), 0)
-            is_appended &= not found_size
-        added_digest = _digest_of(file, size - found_size) if found_size else ""
-        return structs.replace(
-            entry, is_appended=is_appended, found_size=found_size, added_digest=added_digest
-        )
-
-    @cached_property
-    def _provided_logs(self) -> dict[tuple[str, int], list[str]]:
-        """The logs with which the attempt started, by their name before a rotation and size."""
-        logs = defaultdict[tuple[str, int], list[str]](list)
-        for path in filter(is_log, (*self._start.code, *self._start.stored)):
-            logs[unrotated(path), self._provided_size(path)].append(path)
-        return logs
-
-    def _provided_size(self, path: str) -> int:
-        provided = self._start.code.get(path) or self._start.stored.get(path)
-        return provided.size if provided else 0
+            self._logs.add(path, file, size, entry.modified_ns)
+        size, digest = self._packer.add_file(path, file, size)
+        self._add(path, structs.replace(entry, size=size, digest=digest))
 
     def mode_of(self, path: str) -> int | None:
         """Return the permissions with which a file was provided, or None for a new one."""
@@ -187,18 +159,7 @@ class FolderRecorder:
         return entry.mode if entry and entry.kind is Kind.FILE else None
 
     def _has_same_content(self, path: str, file: IO[bytes], size: int) -> bool:
-        return self._provided_size(path) == size and self._unchanged_size(path, file) == size
-
-    def _unchanged_size(self, path: str, file: IO[bytes]) -> int:
-        """Return the size of the provided file if `file` begins with it, and read that far."""
-        provided: list[tuple[int, str]] = []
-        if member := self._start.code.get(path):
-            provided = [(member.size, self._start.code_digest(path))]
-        elif entry := self._start.stored.get(path):
-            provided = [(part.size, part.digest) for part in entry.parts]
-        file.seek(0)
-        is_unchanged = all(_digest_of(file, size) == digest for size, digest in provided)
-        return file.tell() if is_unchanged else 0
+        return self._start.size_of(path) == size and self._start.unchanged_size(path, file) == size
 
     def _has_secret(self, text: str) -> bool:
         return redact(text, self._secrets) != text
@@ -247,6 +208,7 @@ class FolderRecorder:
             if not self._is_in_cache(path):
                 self._add_deletion(path)
         self._check_upstream_files()
+        self._logs.complete(self._layer)
         warnings = []
         if names := abridged_list([*map(self._shown, self._with_secrets)], NAMES_SHOWN):
             warnings.append(f"left out of the working folder, because of a secret in it: {names}")
@@ -306,8 +268,7 @@ class FolderRecorder:
             earlier = self._start.stored.get(path)
             had_file = path in self._start.code or (earlier and earlier.kind is not Kind.FOLDER)
             has_file = entry.kind in (Kind.FILE, Kind.LINK)
-            is_only_touched = entry.version == entry.replaces
-            if is_only_touched or is_log(path):
+            if entry.is_only_touched or is_log(path):
                 continue
             if had_file or (has_file and is_database(path)):
                 replaced[path] = _fingerprint(path, entry)
@@ -321,21 +282,18 @@ class FolderRecorder:
             layer=self._save([encode_layer(self._layer)]),
             size_bytes=sum(entry.size for entry in self._layer.values()),
             replaced=tuple(replaced.values()),
-            created={key: _content_number(self._layer[path]) for path, key in created.items()},
+            created={key: _twin_key(path, self._layer[path]) for path, key in created.items()},
             names={fingerprints[path]: path for path in largest},
         )
 
 
-def _digest_of(file: IO[bytes], size: int) -> str:
-    """Return the hash of a file's next bytes."""
-    digest = hashlib.sha256()
-    for start in range(0, size, CHUNK_BYTES):
-        digest.update(file.read(min(CHUNK_BYTES, size - start)))
-    return digest.hexdigest()
+def _twin_key(path: str, entry: Entry) -> int:
+    """Return a number that equal new files share, or 0 if one copy cannot stand for two.
 
-
-def _content_number(entry: Entry) -> int:
-    return int(entry.version[:12], 16)
+    Two steps that each append the same line, or each start a counter, leave equal files too.
+    """
+    may_add_up = entry.size > 0 and not is_replaceable(path)
+    return 0 if may_add_up else int(entry.version[:12], 16)
 
 
 def _fingerprint(path: str, entry: Entry) -> int:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import hashlib
 import shlex
 from collections.abc import Iterator
+from typing import IO
 
 from engine.core.english import abridged_list
 from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import CodeArchive, Member
-from engine.files.folder_contents import folders_above, is_replaceable
+from engine.files.folder_contents import folders_above, is_log, is_replaceable
 from engine.files.folder_layers import Entry, Kind, Layer
+from engine.files.store import CHUNK_BYTES
 
 NAMES_SHOWN = 3
 
@@ -92,14 +94,39 @@ class FolderStart:
                     f"in the code, or use {folder_command} --clear"
                 )
 
+    def code_chunks(self, path: str) -> Iterator[bytes]:
+        return self._archive.chunks(self._archive.members[path])
+
     def code_digest(self, path: str) -> str:
         """Return the hash of the code's file at a path, or "" if it has none."""
-        if (member := self._archive.members.get(path)) is None:
+        if path not in self._archive.members:
             return ""
         digest = hashlib.sha256()
-        for chunk in self._archive.chunks(member):
+        for chunk in self.code_chunks(path):
             digest.update(chunk)
         return digest.hexdigest()
+
+    def size_of(self, path: str) -> int:
+        """Return the size of the provided file, or 0 if there is none."""
+        provided = self.code.get(path) or self.stored.get(path)
+        return provided.size if provided else 0
+
+    def unchanged_size(self, path: str, file: IO[bytes]) -> int:
+        """Return the size of the provided file if `file` begins with it, and read that far."""
+        provided: list[tuple[int, str]] = []
+        if member := self.code.get(path):
+            provided = [(member.size, self.code_digest(path))]
+        elif entry := self.stored.get(path):
+            provided = [(part.size, part.digest) for part in entry.parts]
+        file.seek(0)
+        is_unchanged = all(digest_of(file, size) == digest for size, digest in provided)
+        return file.tell() if is_unchanged else 0
+
+    @property
+    def stored_logs(self) -> Layer:
+        """The logs with content that come from the layers."""
+        logs = filter(is_log, self.stored)
+        return {path: self.stored[path] for path in logs if self.stored[path].size}
 
     def notices(self) -> Iterator[str]:
         """Yield the lines for the attempt's log."""
@@ -111,6 +138,14 @@ class FolderStart:
         lenders = {entry.upstream for entry in self.stored.values() if entry.upstream}
         if names := abridged_list(sorted(lenders), NAMES_SHOWN):
             yield f"[the working folder also has the files of {names}]"
+
+
+def digest_of(file: IO[bytes], size: int) -> str:
+    """Return the hash of a file's next bytes."""
+    digest = hashlib.sha256()
+    for start in range(0, size, CHUNK_BYTES):
+        digest.update(file.read(min(CHUNK_BYTES, size - start)))
+    return digest.hexdigest()
 
 
 def _has_data(path: str, entry: Entry) -> bool:

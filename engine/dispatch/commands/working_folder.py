@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import shutil
 import stat
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator, Sequence
@@ -22,7 +23,7 @@ from engine.files.code_archive import open_archive
 from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.folder_merge import read_state
-from engine.files.store import SaveContent
+from engine.files.store import SaveContent, chunks_of
 from engine.model.runs.working_folder import Commits
 
 type Fetch = Callable[[str, Path], Awaitable[None]]
@@ -61,6 +62,7 @@ class WorkingFolder:
         self._folder = folder
         self._job = job
         self._download, self._baseline = notes / "download", notes / "baseline"
+        self._found_logs = notes / "logs"
 
     async def fill(
         self, archive_path: Path, code_us: Instant, commits: Commits, fetch: Fetch, account: Account
@@ -134,6 +136,9 @@ class WorkingFolder:
                 (self._folder / path).mkdir(exist_ok=True)
             else:
                 (self._folder / path).touch()
+        self._found_logs.mkdir(exist_ok=True)
+        for path, entry in start.stored_logs.items():  # a rewritten one is compared with its copy
+            shutil.copyfile(self._folder / path, self._found_logs / entry.digest)
         parents = {folder for path in start.stored for folder in folders_above(path)}
         empty = (path for path, entry in start.stored.items() if entry.kind is Kind.FOLDER)
         for path in (*parents, *empty):  # a node's own umask is stricter than a command's
@@ -173,7 +178,7 @@ class WorkingFolder:
             return RecordedFolder(None, [])
         with open_archive(Path(baseline.archive)) as archive:
             start = FolderStart(archive, baseline.entries, self._job)
-            recorder = FolderRecorder(start, secrets, save, is_shared=is_shared)
+            recorder = FolderRecorder(start, secrets, self._read_log, save, is_shared=is_shared)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})
             owner = self._folder.lstat().st_uid
@@ -187,6 +192,10 @@ class WorkingFolder:
             for folder in marked:
                 recorder.skip_cache(folder)
             return recorder.finish()
+
+    def _read_log(self, entry: Entry) -> Iterator[bytes]:
+        with (self._found_logs / entry.digest).open("rb") as file:
+            yield from chunks_of(file)
 
     def _walk(self, caches: ToolCaches, marked: list[str]) -> Iterator[_Found]:
         """Yield all that is no cache, and add the folders that have a cache's marker to `marked`.

@@ -30,7 +30,8 @@ class FolderChanges(Value, frozen=True, kw_only=True):
         layer: the hash of the list of changes.
         size_bytes: the total size of the changed files.
         replaced: the fingerprints of the files that it changed or deleted, and of new databases.
-        created: the fingerprints of its other new files, each with a number for its content.
+        created: the fingerprints of its other new files. Each has a number that an equal file of a
+            parallel step shares, or 0 if keeping one of two could lose data.
         names: the paths of the largest of all these, by fingerprint, for messages.
         merged: the job's earlier commits as one layer, which the recording node has prepared.
     """

@@ -53,7 +53,7 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
             "changes were not kept; run it again, and set concurrency: queue or fresh: true"
         )
     elif step and result.folder:
-        error = run.clash_of(result.folder, partial(_has_seen, state, execution))
+        error = run.clash_of(result.folder, partial(_follows, state, execution))
     if not error:
         return result
     # A step's retry would start from the same files, and fail in the same way.
@@ -67,7 +67,7 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
     )
 
 
-def _has_seen(state: State, execution: Execution, creator: Creator) -> bool:
+def _follows(state: State, execution: Execution, creator: Creator) -> bool:
     """Return whether a step's attempt started with the changes of the creator of a file."""
     run_id, step = owner_of(execution)
     if (workflow_run := state.executions.get(run_id)) is None:

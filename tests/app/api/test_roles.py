@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Iterator
-from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import NamedTuple
@@ -64,8 +63,6 @@ OUTSIDER = User("operator", "hidden")
 def case_of(route: GuardedRoute) -> Case:
     if route.name in WITHOUT_INPUT or route.path_format == "/api/v3/channels":
         return Case(f"../..{route.path_format}")
-    if route.name == "download_folder_file":  # a command may have saved a token there
-        return replace(CASES[route.name], also_needs="command:run")
     return CASES[route.name]
 
 

@@ -20,7 +20,9 @@ CASES = {
     "download_code": Case("jobs/$job/code/download", status=404),
     "read_code_changes": Case("jobs/$job/code/changes?from_version=1"),
     "read_working_folder": Case("jobs/$job/folder"),
-    "download_folder_file": Case("jobs/$job/folder/download?name=a", status=404),
+    "download_folder_file": Case(
+        "jobs/$job/folder/download?name=a", status=404, also_needs="command:run"
+    ),
     "clear_working_folder": Case("jobs/$job/folder"),
     "download_attempt_content": Case(CONTENT, status=404),
     "copy_attempt_content": Case(f"{ATTEMPT}/copies", {"files": []}, status=404),

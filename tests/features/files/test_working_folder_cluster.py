@@ -168,13 +168,15 @@ def test_overlapping_runs_do_not_undo_each_other(project, tmp_path):
 
 
 def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(project):
-    steps = {"a": "touch a flag", "b": "touch b flag", "end": "ls > seen"}
+    shared = "touch flag; echo same > uv.lock"
+    steps = {"a": f"touch a; {shared}", "b": f"touch b; {shared}", "end": "ls > seen"}
     project.apply(workflow("apart-steps", "a>end", "b>end", **steps))
     for _ in range(2):
         project.succeed("apart-steps")
-    assert stored(project, "apart-steps", "seen").split() == ["README", "a", "b", "flag", "seen"]
+    seen = stored(project, "apart-steps", "seen").split()
+    assert seen == ["README", "a", "b", "flag", "seen", "uv.lock"]
 
-    project.apply(workflow("new", a="echo a >> sent", b="echo b >> sent"))
+    project.apply(workflow("new", a="echo 1 >> sent", b="echo 1 >> sent"))
     assert "a parallel step changed sent" in project.run("new")["error"]
     trial = project.try_ctl("try", project.folder / "chronos.yaml")
     assert (trial.exit_code != 0, "a parallel step changed sent" in trial.output) == (True, True)

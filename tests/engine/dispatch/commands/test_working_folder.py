@@ -16,6 +16,8 @@ from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.commands.work_area import WorkArea
 from engine.dispatch.commands.workspace import Workspaces
 from engine.files.code_archive import NewMember, write_archive
+from engine.files.folder_layers import as_first_layer, encode_layer
+from engine.files.folder_merge import read_state
 from engine.files.store import Area, ContentId, ContentStore
 from tests.kit.commands import ALL, WatchedLog, unrelated_order
 
@@ -52,6 +54,15 @@ class Machine:
         if ran.folder and commits is None:
             self.commits += ((ran.folder.layer,),)
         return ran
+
+    async def merged(self):
+        """Return the commits as one layer, as a node stores them during the next run."""
+
+        async def read(digest):
+            return self.store.path(ContentId(Area.FOLDERS, "job", digest)).read_bytes()
+
+        layer = as_first_layer(await read_state(self.commits, read))
+        return ((self.save(None, Area.FOLDERS, [encode_layer(layer)]),),)
 
     async def output(self, line, commits=None):
         ran = await self.run(line, commits)
@@ -158,9 +169,9 @@ async def test_new_code_never_replaces_data(machine, name):
 
 
 async def test_a_change_survives_a_parallel_step_that_created_the_same_file(machine):
-    first, second = [(await machine.run("echo same > flag", ())).folder.layer for _ in "ab"]
+    first, second = [(await machine.run("touch flag", ())).folder.layer for _ in "ab"]
     changed = (await machine.run("echo more >> flag", ((first,),))).folder.layer
-    assert await machine.output("cat flag", ((first, changed, second),)) == "same\nmore"
+    assert await machine.output("cat flag", ((first, changed, second),)) == "more"
 
 
 @pytest.mark.parametrize("origin", ["new", "code", "stored", "large"])
@@ -184,6 +195,8 @@ async def test_a_log_gets_the_lines_of_parallel_steps_once(machine, origin):
 
 ROTATE = "mv app.log.1 app.log.2; echo $N >> app.log; mv app.log app.log.1; echo $N$N > app.log"
 APPEND = "echo $N >> app.log"
+ROTATE_BY_NAME = "echo $N >> app.log; mv app.log app.$N.log; printf '%s\\n' $N$N old > app.log"
+FILTER = "{ echo new$N; sort -r app.log; } > tmp; mv tmp app.log"
 
 
 @pytest.mark.parametrize(
@@ -195,6 +208,10 @@ APPEND = "echo $N >> app.log"
         ((APPEND, "rm app.log", "rm app.log"), "a older"),
         ((APPEND, "echo $N > app.log"), "a b older"),
         (("rm app.log", "rm app.log"), "older"),
+        ((ROTATE_BY_NAME, ROTATE_BY_NAME), "a aa b bb old old old older"),
+        ((FILTER, APPEND, FILTER), "b newa newc old older"),
+        (("mv app.log.1 app$N.log",) * 2, "old older"),
+        (("cp app.log app-copy.log",) * 2, "old old old older"),
     ],
 )
 async def test_a_step_rotates_or_deletes_only_the_lines_that_it_found(machine, lines, expected):
@@ -204,8 +221,54 @@ async def test_a_step_rotates_or_deletes_only_the_lines_that_it_found(machine, l
         for name, line in zip("abc", lines, strict=False)
     ]
     for order in permutations(layers):
-        found = await machine.output("cat app.log*", (*machine.commits, order))
+        found = await machine.output("cat app*", (*machine.commits, order))
         assert sorted(found.split()) == expected.split()
+
+
+@pytest.mark.parametrize("origin", ["code", "stored", "large"])
+async def test_parallel_steps_that_shorten_a_log_repeat_none_of_its_lines(machine, origin):
+    count = 300_000 if origin == "large" else 5
+    if origin == "code":
+        machine.deploy({"app.log": "1\n2\n3\n4\n5\n"})
+    else:
+        await machine.output(f"seq {count} > app.log")
+    for night in range(2):
+        trim = "tail -n +2 app.log > tmp; mv tmp app.log"
+        steps = [
+            await machine.run(f"{trim}; echo {name}{night} >> app.log", machine.commits)
+            for name in "ab"
+        ]
+        machine.commits += (tuple(step.folder.layer for step in steps),)
+    assert await machine.output("wc -l < app.log") == str(count + 2)
+    assert (await machine.output("tail -5 app.log")).split() == f"{count} a0 b0 a1 b1".split()
+
+
+async def test_a_step_deletes_the_lines_of_its_branch_and_not_of_another(machine):
+    await machine.output("echo old > app.log")
+    ours, same, theirs = [
+        (await machine.run(f"echo {text} >> app.log", machine.commits)).folder.layer
+        for text in "aab"
+    ]
+    deletion = (await machine.run("rm app.log", (*machine.commits, (ours,)))).folder.layer
+    for order in permutations((ours, same, theirs)):
+        found = await machine.output("sort app.log", (*machine.commits, (*order, deletion)))
+        assert found.split() == ["a", "b"]
+
+
+@pytest.mark.parametrize("since", [APPEND, ROTATE, "mv app.log app.log.9"], ids=range(3))
+@pytest.mark.parametrize("reused", [ROTATE, FILTER, "mv app.log app.log.5"], ids=range(3))
+async def test_a_step_that_is_reused_after_other_runs_adds_only_its_lines(machine, reused, since):
+    async def lines(commits):
+        return {*(await machine.output("cat app*", commits)).split()}
+
+    await machine.output("echo older > app.log.1; echo old > app.log")
+    step = (await machine.run(f"N=a; {reused}", machine.commits)).folder.layer
+    own = await lines((*machine.commits, (step,)))
+    await machine.output(f"N=b; {since}")
+    expected = sorted(own | await lines(machine.commits))
+    for commits in (machine.commits, await machine.merged()):
+        found = await machine.output("cat app*", (*commits, (step,)))
+        assert sorted(found.split()) == expected
 
 
 async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_path):
