@@ -16,7 +16,7 @@ from tests.contract.targets import SECRET
 from tests.contract.targets.kubernetes import ROLES, KubernetesTarget
 from tests.kit.cluster import ROOT, wait_for
 from tests.kit.command_jobs import ended
-from tests.kit.features.files import day, job, workers_of
+from tests.kit.features.files import day, job, workers_of, workflow
 from tests.kit.projects import Project, nodes_with_commands, package_index
 from tests.kit.servers.podman import IMAGE, Podman
 from tests.kit.servers.podman_kubelet import PodmanKubelet
@@ -220,6 +220,22 @@ def test_the_working_folder_moves_between_a_node_and_an_image(project, engine):
         project.apply(document)
         expected = ["x"] * number + [str(number * 1_500_000), "empty", "latest", "v1", "word"]
         assert project.succeed(on_node["name"])["response"].split() == expected
+
+
+def test_parallel_steps_in_images_shorten_a_log_and_keep_each_line_once(project):
+    def step(name):
+        line = f"tail -n +2 app.log > tmp; mv tmp app.log; echo {name}$(cat night) >> app.log"
+        return {
+            "type": "container",
+            "config": CONNECTIONS["container"] | {"image": IMAGE, "run": line},
+        }
+
+    for night in "123":
+        project.write({"night": night, "app.log": "a0\nb0\nc0\n"})
+        project.apply(workflow("trimming", a=step("a"), b=step("b")))
+        project.succeed("trimming")
+    lines = project.ctl("job", "folder", "trimming", "app.log").stdout.split()
+    assert sorted(lines) == ["a1", "a2", "a3", "b1", "b2", "b3"]
 
 
 @each_engine
