@@ -5,7 +5,7 @@ was the usual one, so neither a return to normal nor a table that varies all the
 
 A table without rows is judged as the metric `NAME.rows`, whose detector learns that weekends or
 nights are empty. That needs a history, so a new table is reported here when it is empty for
-the first time in seven runs.
+the first time in seven runs. So is the table of one entry of a fan-out, while others have rows.
 """
 
 from __future__ import annotations
@@ -47,6 +47,8 @@ class StoredTable(NamedTuple):
     ended_us: Instant
     file_name: str
     profile: TableProfile
+    item: int | None = None
+    """The index of the run in the list of its fan-out."""
 
 
 class _Change(NamedTuple):
@@ -80,16 +82,20 @@ def table_anomalies(
 
     `tables` are in the order in which their runs ended.
     """
-    series = defaultdict[str, dict[ExecutionId, _Columns]](dict)
+    series = defaultdict[tuple[str, int | None], dict[ExecutionId, _Columns]](dict)
     for table in tables:
-        runs = series[table_name(table.file_name)]
+        runs = series[table_name(table.file_name), table.item]
         first = runs.get(table.execution_id)
         # Of a table's several files, the first with any rows stands for all.
         if first is None or (table.profile.rows and not first.table.profile.rows):
             runs[table.execution_id] = _Columns(table)
     by_run = defaultdict[ExecutionId, list[tuple[_Columns, _Change]]](list)
-    for name, runs in series.items():
-        for columns, change in _lasting_changes([*runs.values()], now_us):
+    with_rows = defaultdict[str, set[Instant]](set)
+    for table in tables:
+        if table.item is not None and table.profile.rows:
+            with_rows[table_name(table.file_name)].add(table.at_us)
+    for (name, _), runs in series.items():
+        for columns, change in _lasting_changes([*runs.values()], with_rows[name], now_us):
             if change.kind != "no_rows" or watches_falls(named_goal(f"{name}.rows", goals)):
                 by_run[columns.table.execution_id].append((columns, change))
     current = [_finding(job_id, changes) for changes in by_run.values()]
@@ -100,14 +106,20 @@ def table_anomalies(
     yield from current
 
 
-def _lasting_changes(runs: list[_Columns], now_us: Instant) -> Iterator[tuple[_Columns, _Change]]:
-    """Yield the recent changes of one table that no later run has undone."""
+def _lasting_changes(
+    runs: list[_Columns], with_rows: set[Instant], now_us: Instant
+) -> Iterator[tuple[_Columns, _Change]]:
+    """Yield the recent changes of one table that no later run has undone.
+
+    `with_rows` has the fire times at which any entry of its fan-out had rows.
+    """
     for index in range(max(1, len(runs) - RUNS_TO_RESOLVE), len(runs)):
         now, later = runs[index], runs[index + 1 :]
         if now.table.ended_us < now_us - QUIET_US:
             continue
         changes = [*_changes(runs[max(0, index - COMPARED_RUNS) : index], now)]
-        if len(runs) < RUNS_NEEDED and _is_first_without_rows(runs[:index], now):
+        escapes_metric = len(runs) < RUNS_NEEDED or now.table.at_us in with_rows
+        if escapes_metric and _is_first_without_rows(runs[:index], now):
             changes.append(_Change("no_rows"))
         for change in changes:
             if not any(_is_undone(change, columns) for columns in later):
@@ -170,7 +182,8 @@ def value_kind(column_type: str, *, is_csv: bool) -> str:
 def _in_words(change: _Change, now: _Columns) -> str:
     column, file = change.column[:80], now.table.file_name
     if change.kind == "no_rows":
-        return f"the table {table_name(file)} has no rows"
+        entry = "" if now.table.item is None else f" of entry {now.table.item}"
+        return f"the table {table_name(file)}{entry} has no rows"
     if change.kind == "lost":
         return f"{file} has lost the column {column}"
     if change.kind == "empty":

@@ -15,11 +15,14 @@ from numpy.typing import NDArray
 
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
+from engine.model.finding import is_row_count
 from engine.model.jobs.job import MetricGoal, Sensitivity
 from engine.model.runs.report import BUILT_IN_METRICS
 
 _SCHEDULE_ENDED_US: Final = 8 * DAY_US
 """Scheduled runs have ceased after this long without one, or after twice their longest gap."""
+_EMPTIED_RUNS_MAX: Final = 7
+"""After so many runs without rows, an entry of a fan-out counts as empty for good."""
 _ARRAYS: Final = (*("ids", "at_us", "duration_ms", "lateness_ms", "failed", "attempts", "version"),)
 _OPTIONAL_ARRAYS: Final = {
     "follows_experiment": np.bool_,
@@ -127,11 +130,14 @@ class Runs:
         return runs.only((~self.is_repeat | self.is_scheduled)[first])
 
     def _with_entries_combined(self) -> Runs:
-        """Return the mean of a fan-out's entries, or the entry that is furthest beyond a bound."""
+        """Return the mean of a fan-out's entries, or else its worst entry.
+
+        That is the one furthest beyond a bound, or one that has just lost its rows.
+        """
         starts = np.flatnonzero(np.append(True, np.diff(self.at_us) > 0)[: len(self)])
         if len(starts) == len(self):
             return self
-        values, excess = self.duration_ms, np.zeros(len(self))
+        values, excess = self.duration_ms, self._emptied_entries().astype(np.float64)
         for goal in (goal for goal in self.goals if goal.name == self.metric):
             if goal.at_least is not None:
                 excess = np.maximum(excess, goal.at_least - values)
@@ -142,6 +148,19 @@ class Runs:
         return replace(
             self.only(worst), duration_ms=np.where(excess[worst] > 0, values[worst], means)
         )
+
+    def _emptied_entries(self) -> NDArray[np.bool_]:
+        """Mark the latest runs of each entry that has no rows now, but always had some before."""
+        emptied = np.zeros(len(self), dtype=np.bool_)
+        if self.item is None or not is_row_count(self.metric):
+            return emptied
+        is_empty = self.duration_ms == 0
+        for item in np.unique(self.item[is_empty & (self.at_us == self.at_us[-1])]):
+            own = np.flatnonzero(self.item == item)
+            count = int(is_empty[own].sum())
+            if count < min(len(own), _EMPTIED_RUNS_MAX + 1) and is_empty[own[-count:]].all():
+                emptied[own[-count:]] = True
+        return emptied
 
     def longest_at_each_time(self) -> Runs:
         """Return one run for each fire time. The items of a parallel step share theirs."""

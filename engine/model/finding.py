@@ -118,9 +118,14 @@ class Finding:
         if self.signal == "table":
             return self.score >= CERTAIN_SCORE
         is_measured = self.detector not in ("metric_missing", "metric_stuck")
-        return is_measured and self.value == 0 and bool(_ROW_COUNT.search(self.metric))
+        return is_measured and self.value == 0 and is_row_count(self.metric)
 
     def ended_before(self, before_us: Instant) -> bool:
         """Return whether the anomaly is resolved, and was last seen or imported before a time."""
         latest_us = max(self.last_us, self.recorded_us)
         return self.state is FindingState.RESOLVED and latest_us < before_us
+
+
+def is_row_count(metric: str) -> bool:
+    """Return whether a metric's name says that it counts rows."""
+    return bool(_ROW_COUNT.search(metric))

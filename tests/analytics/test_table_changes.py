@@ -145,3 +145,25 @@ def test_feedback_on_one_column_does_not_hide_another():
     [other] = anomalies(USUAL, USUAL, "amount:DOUBLE")
     assert apply_feedback(other, [judged], UTC) == other
     assert apply_feedback(replace(other, evidence=first.evidence), [judged], UTC) is None
+
+
+def of_fan_out(*days):
+    """Each day lists the columns of its entries."""
+    tables = [
+        table(day, columns, "parquet")._replace(execution_id=f"exe_{day}_{item}", item=item)
+        for day, entries in enumerate(days)
+        for item, columns in enumerate(entries)
+    ]
+    return [finding.execution_id for finding in table_anomalies("job", tables, (), DAY_US)]
+
+
+@pytest.mark.parametrize("days", [1, RUNS_NEEDED - 1])
+@pytest.mark.parametrize("changed", ["0" + USUAL, "id:BIGINT"])
+def test_other_entries_do_not_hide_the_loss_of_one(days, changed):
+    assert of_fan_out(*[[USUAL] * 3] * days, [USUAL, changed, USUAL]) == [f"exe_{days}_1"]
+
+
+def test_an_entry_may_be_empty_if_it_usually_is_or_if_all_are():
+    assert of_fan_out(*[[USUAL, "0" + USUAL]] * 3) == []
+    # The metric has the mean 0 then, and its detector knows whether that is usual at this hour.
+    assert of_fan_out(*[[USUAL] * 2] * (RUNS_NEEDED - 1), ["0" + USUAL] * 2) == []

@@ -74,11 +74,13 @@ class TableScanner(SegmentReader):
     def _fetch(self, query: str, **values: Any) -> Rows:
         def fetch_rows(db: duckdb.DuckDBPyConnection) -> Rows:
             self._create_view(db, "run_files")
+            self._create_view(db, "workflow_steps")
             return db.execute(query, values).fetchall()
 
         return self._query(fetch_rows)
 
 
 def _stored_table(row: tuple[Any, ...]) -> StoredTable:
-    run, at_us, ended_us, name, profile = row
-    return StoredTable(run, at_us, ended_us, name, msgspec.json.decode(profile, type=TableProfile))
+    run, at_us, ended_us, name, text, item = row
+    profile = msgspec.json.decode(text, type=TableProfile)
+    return StoredTable(run, at_us, ended_us, name, profile, item)

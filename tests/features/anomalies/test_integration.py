@@ -250,6 +250,26 @@ def test_a_channel_is_notified_of_missing_data_without_a_rule(tmp_path, monkeypa
         assert channel.came["/"][-1]["event"] == "incident.resolved"
 
 
+def test_a_channel_is_notified_of_one_empty_entry_of_a_fan_out(tmp_path, monkeypatch):
+    monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
+    monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")
+    config = {"run": f'cp {tmp_path}/"$SHOP" "$CHRONOS_FILES/orders.csv"'}
+    config["env"] = {"SHOP": "${{ item }}"}
+    step = {"type": "script", "each": "['a', 'b', 'c']", "parallel": 1, "config": config}
+    with closing(EventReceiver()) as channel, cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        node.request("POST", "/api/v1/channels", json={"name": "ops", "address": channel.url})
+        node.request("POST", "/api/v1/workflows", json={"name": "shops", "nodes": {"load": step}})
+        for empty in ("", "b"):
+            for shop in "abc":
+                (tmp_path / shop).write_text("id,amount\n" + "1,2\n" * (shop != empty))
+            run = node.request("POST", "/api/v1/jobs/default/shops/trigger")["id"]
+            path = f"/api/v1/executions/{run}"
+            wait_for(lambda path=path: node.request("GET", path)["status"] == "success")
+        [message] = wait_for(lambda: channel.came["/"], 120, "the alert")
+        assert message["cause"] == "the table orders of entry 1 has no rows"
+
+
 def test_a_bound_of_a_step_raises_an_anomaly_at_its_first_run(tmp_path, monkeypatch):
     monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
     monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")

@@ -9,12 +9,12 @@ from engine.model.runs.tables import TableColumn, TableProfile
 def stored(number, *names):
     columns = tuple(TableColumn(name=name, type="BIGINT") for name in names)
     profile = msgspec.json.encode(TableProfile(rows=1, columns=columns))
-    return f"exe_{number}", number, number, "orders.csv", profile
+    return f"exe_{number}", number, number, "orders.csv", profile, None
 
 
 def test_an_unreadable_profile_affects_only_its_job(tmp_path, monkeypatch):
     tables = {
-        "job_a": [("exe_0", 0, 0, "orders.csv", "[redacted]")],
+        "job_a": [("exe_0", 0, 0, "orders.csv", "[redacted]", None)],
         "job_b": [stored(1, "id", "amount"), stored(2, "id")],
     }
     monkeypatch.setattr(table_scanner, "export_progress", lambda _: (1, 0))
