@@ -24,7 +24,7 @@ from app.features.gitops.plan import (
 from app.features.gitops.removal import remove
 from app.features.gitops.sync_warnings import with_warnings
 from app.features.gitops.templates import TemplateSync
-from app.features.gitops.validation import apply_resources, plan_commit_jobs
+from app.features.gitops.validation import apply_resources, plan_commit_jobs, unaffected_jobs
 from app.writes.gate import Gate
 from app.writes.job_plan import JobWriter
 from engine.core.clock import Clock
@@ -234,11 +234,11 @@ class GitOpsController:
         for source in plan.wanted_resources:
             record(source.key)
         jobs, problems = await plan_commit_jobs(self._gate, plan, actor, dry_run=False)
-        InvalidDocument.raise_if_any(problems)
         writer = JobWriter(
             self._gate, actor, new_request_id(), FROM_GIT, lambda job: record(f"{JOB}/{job.name}")
         )
-        await writer.write([*jobs.jobs.values()])
+        await writer.write(unaffected_jobs(plan, jobs))
+        InvalidDocument.raise_if_any(problems)
 
     async def _note(self, repository: Resource, commit: str, **fields: Any) -> None:
         command = NoteSync(epoch=self._epoch(), repository=repository.name, commit=commit, **fields)

@@ -36,7 +36,8 @@ class CommitDocument(NamedTuple):
     """A document in a commit. `key` is the key of its job or resource in the cluster.
 
     `code` is the folder that it names. If only that has changed, `synced_version` is the version
-    that the last sync wrote.
+    that the last sync wrote. `may_have_run` is false only if the document is known to be new, which
+    it is not in a cluster's first sync.
     """
 
     key: str
@@ -45,6 +46,7 @@ class CommitDocument(NamedTuple):
     document: Document
     code: CodeFolder | None = None
     synced_version: int = 0
+    may_have_run: bool = False
 
     @property
     def is_job(self) -> bool:
@@ -201,6 +203,7 @@ def plan_sync(
             digest = full_digest(entry.digest, entry.document, entry.code)
             if define(key, entry.path, digest):
                 source = CommitDocument(key, digest, entry.path, entry.document, entry.code)
+                source = source._replace(may_have_run=not synced.commit or key in synced.things)
                 _compare(view, plan, source, None if key in reverted else synced.things.get(key))
     InvalidDocument.raise_if_any(problems)
     plan.removed = tuple(key for key in synced.things if key not in plan.paths)

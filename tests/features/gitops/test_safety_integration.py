@@ -147,14 +147,32 @@ async def test_a_file_that_was_applied_in_part_is_applied_again(tmp_path):
         assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {"a"})
 
 
-async def test_a_commit_with_an_invalid_job_changes_no_job(tmp_path):
+async def test_an_invalid_job_holds_back_only_the_jobs_that_use_it(tmp_path):
     async with synced_repository(tmp_path) as (forge, keeper):
-        forge.commit({"a.yaml": job("a"), "b.yaml": job("b")})
+        forge.commit({f"{name}.yaml": job(name) for name in ("a", "b", "old")})
         await keeper.look()
-        forge.commit({"a.yaml": job("a", "@hourly"), "b.yaml": job("b", "x"), "c.yaml": job("c")})
+        files = {"a.yaml": job("a", "@hourly"), "b.yaml": job("b", "x"), "c.yaml": job("c")}
+        files |= {"d.yaml": job("d", dependencies="[b]"), "e.yaml": job("e", dependencies="[d]")}
+        forge.commit(files | {"old.yaml": None})
         assert "b.yaml: b.schedule" in (await keeper.now())["error"]
-        assert keeper.jobs() == {"a", "b"}
-        assert keeper.api_node.store.view.job("default/a").spec.schedule == "@daily"
+        assert keeper.jobs() == {"a", "b", "c", "old"}
+        assert keeper.api_node.store.view.job("default/a").spec.schedule == "@hourly"
+        forge.commit({"b.yaml": job("b")})
+        assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {*"abcde"})
+
+
+async def test_a_finished_one_time_job_is_restored_but_a_late_one_is_refused(tmp_path):
+    passed = "@at 2020-01-01T00:00:00Z"
+    async with synced_repository(tmp_path) as (forge, keeper):
+        view = keeper.api_node.store.view
+        forge.commit({"a.yaml": job("a"), "once.yaml": job("once", passed, enabled="true")})
+        assert ((await keeper.look())["state"], keeper.jobs()) == ("synced", {"a", "once"})
+        assert view.next_us(view.job("default/once").id) is None
+        forge.commit({"late.yaml": job("late", passed, enabled="true")})
+        assert "would never run" in (await keeper.now())["error"]
+        forge.commit({"late.yaml": None, "once.yaml": job("once", "@at 2099-01-01T00:00:00Z")})
+        assert (await keeper.now())["state"] == "synced"
+        assert view.next_us(view.job("default/once").id)
 
 
 async def test_a_dependency_is_reversed_in_one_commit(tmp_path, monkeypatch):
