@@ -5,10 +5,9 @@ That happens if the job was renamed, but the resource's file was not edited.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import Any, Final
+from typing import Any
 
 from app.writes.namesakes import FindHistory
 from engine.core.errors import Problem
@@ -17,9 +16,6 @@ from engine.model.references import JOB, REFERENCES, Effect
 from engine.model.renaming import jobs_named_by_trigger, jobs_named_in_texts
 from engine.model.resource import Resource, key_of
 from engine.state.view import View
-
-_RENAME_COMMENT: Final = re.compile(r"the job (?P<old>\S+) was (?:renamed|moved) to \S+")
-"""The comment of the version in which a resource followed a job."""
 
 
 def former_name_problems(
@@ -66,21 +62,23 @@ def _former_names(
         for name in _named_jobs(item.kind, stored.body)
         if names.isdisjoint((name, name.rpartition("/")[2]))
     }
-    versions = find_history(stored.key).versions if dropped else ()
-    for after, before in pairwise(versions):  # newest first
-        if not (rename := _RENAME_COMMENT.fullmatch(after["comment"] or "")):
+    if not dropped:
+        return
+    history = find_history(stored.key)
+    for after, before in pairwise(history.versions):  # newest first
+        if not (old := history.former_job_names.get(after["version"])):
             continue
         earlier = _named_jobs(item.kind, before["config"])
         gained = _named_jobs(item.kind, after["config"]) - earlier
         if dropped.isdisjoint(gained):
             continue
         # The job may have had yet another name before.
-        dropped |= {name for name in earlier - names if name.rpartition("/")[2] == rename["old"]}
+        dropped |= {name for name in earlier - names if name.rpartition("/")[2] == old}
         home = min(gained).rpartition("/")[0] or item.namespace or "default"
         for name in names & earlier:
             namespace, _, job = name.rpartition("/")
-            if job == rename["old"] or job.startswith(f"{rename['old']}."):  # or one of its steps
-                yield f"{namespace or home}/{rename['old']}"
+            if job == old or job.startswith(f"{old}."):  # or one of its steps
+                yield f"{namespace or home}/{old}"
 
 
 def _named_jobs(kind: str, body: Mapping[str, Any]) -> set[str]:

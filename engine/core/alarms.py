@@ -96,7 +96,6 @@ class AlarmCode(StrEnum):
     RESOURCES_SUSPENDED = "resources_suspended", f"{_HELP}#security"
     AUDIT_LOG_ALTERED = "audit_log_altered", "security/audit-log#resolve-an-alarm"
     # Integrations
-    TRIGGER_POSITION_NOT_STORED = "trigger_position_not_stored", f"{_HELP}#integrations"
     TRIGGER_SOURCE_FAILING = "trigger_source_failing", f"{_HELP}#integrations"
     TRIGGER_LOST_EVENT = "trigger_lost_event", f"{_HELP}#integrations"
     TRIGGER_SILENT = "trigger_silent", f"{_HELP}#integrations"

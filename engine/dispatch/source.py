@@ -87,7 +87,8 @@ class SourceConfig(NamedTuple):
     """The server and topic that a message source reads, and the consumer name that it uses.
 
     `reader` is the name under which the server stores the read position. The first read starts at
-    `since_us`, if the server still has the messages from then.
+    `since_us`, if the server still has the messages from then. A source that cannot identify a
+    repeated message starts no earlier than `last_event_us`, when the trigger last received one.
     """
 
     server: Connection
@@ -96,13 +97,13 @@ class SourceConfig(NamedTuple):
     since_us: Instant
     limits: WorkerLimits
     clock: Clock
+    last_event_us: Instant = 0
 
 
 class Source(Protocol):
     """Connected reader of messages from a topic, queue or bucket.
 
-    Any exception ends the reader, and a new one continues from where it stopped. A reader that
-    cannot store its position gives the reason in the optional attribute `position_error`.
+    Any exception ends the reader, and a new one continues from where it stopped.
     """
 
     async def read(self) -> Sequence[SourceMessage]:

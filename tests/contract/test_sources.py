@@ -10,9 +10,8 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from app.features.triggers.metrics import SourceStates
 from app.node.event_sender import EventRequestBuilder, EventSender
-from engine.core.clock import SystemClock
+from engine.core.clock import DAY_US, SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.source import Source, SourceConfig, SourceMessage, event_from_message, sources
@@ -21,6 +20,7 @@ from engine.model.connection import Connection, connection_of
 from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.kit.certificates import Authority
+from tests.kit.clocks import SetClock
 from tests.kit.cluster import wait_for
 from tests.kit.loop import Loop
 from tests.kit.servers import PASSWORD, Broker, kafka, mosquitto, nats, rabbitmq, redis
@@ -174,22 +174,20 @@ def test_a_rabbitmq_stream_resumes_where_the_last_reader_stopped(peer: Peer, loo
 
 @pytest.mark.parametrize("peer", ["rabbitmq"], indirect=True, scope="module")
 @pytest.mark.delivery
-def test_a_rabbitmq_stream_is_read_without_permission_to_store_its_offset(
+def test_a_rabbitmq_stream_waits_for_the_permission_to_store_its_offset(
     peer: Peer, loop: Loop
 ) -> None:
     peer.broker.declare_stream("audit")
     reader = "amq.audit"  # no user has permission to declare a queue with this prefix
     limits = WorkerLimits(connect_us_max=20_000_000)
     options = SourceConfig(peer.server, "audit", reader, CLOCK.now_us(), limits, CLOCK)
-    source = loop.run(_open(peer.protocol, options))
-    states = SourceStates(CLOCK)
-    states.note("default/audit", None, source.position_error)
-    assert "misses messages during outages" in next(states.alarms()).message
-    for message in "12":
-        peer.broker.publish_to("audit", {RUN: message})
-        assert _names(wait_for(lambda: loop.run(_read(source)))) == [message]
-        loop.run(source.settle())
-    assert loop.run(_lag(source)) is None
+    with pytest.raises(ConnectionError, match=r"offset cannot be stored in the queue amq\.audit"):
+        loop.run(_open(peer.protocol, options))
+    peer.broker.publish_to("audit", {RUN: "1"})
+    a_day_later = SetClock()
+    a_day_later.wall = CLOCK.now_us() + DAY_US
+    source = loop.run(_open(peer.protocol, options._replace(reader="audit-2", clock=a_day_later)))
+    assert _names(wait_for(lambda: loop.run(_read(source)))) == ["1"]
     loop.run(source.close())
 
 

@@ -1,46 +1,42 @@
-"""Raises an alarm for each trigger that has had to leave out an event on this node."""
+"""Finds the triggers that have left out an event which they may have been meant to accept."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Sequence
+from typing import Final
 
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
+from engine.history.queries.events import event_problems, has_accepted_event
+from engine.history.readable import Readable
 from engine.model.resource import Resource
-
-if TYPE_CHECKING:
-    from app.writes.gate import Gate
+from engine.state.messages.events import EventProblem
 
 ALARM_US: Final = DAY_US
 
 
-class _Loss(NamedTuple):
-    trigger: Resource
-    at_us: Instant
-
-
-class LostEvents:
-    """The latest loss of each trigger. It can be used from any thread."""
-
-    def __init__(self, gate: Gate):
-        self._view, self._clock = gate.view, gate.clock
-        self._losses: dict[str, _Loss] = {}
-
-    def note(self, name: str) -> None:
-        """Note a loss of the trigger `namespace/name`."""
-        if trigger := self._view.resource(f"trigger/{name}"):
-            self._losses[name] = _Loss(trigger, self._clock.now_us())
-
-    def alarms(self) -> Iterator[Alarm]:
-        """Yield an alarm for each recent loss, unless its trigger has been edited since."""
-        for name, (trigger, at_us) in sorted(self._losses.copy().items()):
-            is_unchanged = self._view.resource(trigger.key) == trigger
-            if is_unchanged and self._clock.now_us() - at_us < ALARM_US:
-                # The reason may quote the event, which not every reader of alarms may see.
-                message = (
-                    f"the trigger {name} could not process an event; "
-                    f"chronosctl event list {name} says why"
-                )
-                yield Alarm(AlarmCode.TRIGGER_LOST_EVENT, message, trigger.name, trigger.namespace)
+def lost_event_alarms(
+    history: Readable, triggers: Sequence[Resource], now_us: Instant
+) -> list[Alarm]:
+    """Return an alarm for each trigger with a recent problem since its last edit. This blocks."""
+    problems = event_problems(history, now_us - ALARM_US) if triggers else {}
+    alarms = []
+    for trigger in triggers:
+        namespace, name, edited_us = trigger.namespace, trigger.name, trigger.updated_us
+        error_us, missing_us = (
+            problems.get((namespace, name, problem), 0)
+            for problem in (EventProblem.ERROR, EventProblem.MISSING_FIELD)
+        )
+        if error_us > edited_us:
+            text = "could not process an event"
+        # Events of several shapes may share a type, so one match shows that the names are right.
+        elif missing_us > edited_us and not has_accepted_event(history, namespace, name, edited_us):
+            text = "has matched no event, and reads a field that an event lacks"
+        else:
+            continue
+        # The reason may quote the event, which not every reader of alarms may see.
+        ref = f"{namespace}/{name}"
+        message = f"the trigger {ref} {text}; chronosctl event list {ref} says why"
+        alarms.append(Alarm(AlarmCode.TRIGGER_LOST_EVENT, message, name, namespace))
+    return alarms

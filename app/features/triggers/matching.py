@@ -19,7 +19,7 @@ from engine.model.expressions.errors import ExpressionError, MissingValue
 from engine.model.expressions.expression import as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
 from engine.model.resource import Resource
-from engine.state.messages.events import TakenEvent
+from engine.state.messages.events import EventProblem, TakenEvent
 from engine.state.view import View
 
 CACHED_TYPES_MAX: Final = 10_000
@@ -40,8 +40,8 @@ class Listeners:
 
     def __init__(self, view: View, edition: int):
         self.edition = edition
-        self.noted: dict[tuple[str, bool], Instant] = {}
-        """When an ignored event was last recorded, by trigger and by whether it was an error."""
+        self.noted: dict[tuple[str, EventProblem | None], Instant] = {}
+        """When an ignored event was last recorded, by trigger and by problem."""
         self.for_type = lru_cache(CACHED_TYPES_MAX)(partial(_listening_to, [*_listeners(view)]))
 
 
@@ -76,10 +76,10 @@ class MatchedEvent(NamedTuple):
 
 
 class Mismatch(NamedTuple):
-    """Why a trigger ignores an event. With `is_error`, it may have been meant to accept it."""
+    """Why a trigger ignores an event. With a `problem`, it may have been meant to accept it."""
 
     reason: str
-    is_error: bool = False
+    problem: EventProblem | None = None
 
 
 def match_trigger(
@@ -91,18 +91,18 @@ def match_trigger(
         if spec.filter and evaluate(spec.filter, context) is not True:
             return Mismatch("the filter is not true for it")
         fits = _matching_steps(spec, context)
-    except MissingValue as error:  # an event of another kind
-        return Mismatch(str(error))
+    except MissingValue as error:  # an event of another shape, or a misspelled name
+        return Mismatch(str(error), EventProblem.MISSING_FIELD)
     except ExpressionError as error:
-        return Mismatch(str(error), is_error=True)
+        return Mismatch(str(error), EventProblem.ERROR)
     if spec.sequence and not fits:
         return Mismatch("it is no step of the sequence")
     try:
         key = as_text(evaluate(spec.key, context))[:KEY_MAX] if spec.key else ""
     except ExpressionError as error:
-        return Mismatch(str(error), is_error=True)
+        return Mismatch(str(error), EventProblem.ERROR)
     if not intake.job_id:
-        return Mismatch(f"there is no job {listener.job}", is_error=True)
+        return Mismatch(f"there is no job {listener.job}", EventProblem.ERROR)
     resource = listener.resource
     mark = event_mark(resource.key, resource.created_us, *identity_of(event))
     run = started_execution_id(intake.job_id, mark)

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from app.features.triggers.lost_events import LostEvents
 from app.node.context import NodeContext
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
@@ -29,7 +28,6 @@ class SourceState:
     error: str = ""
     failing_us: int = 0
     lag: int | None = None
-    position_error: str = ""
 
 
 @dataclass(eq=False)
@@ -39,11 +37,13 @@ class SourceStates(Collector):
     Attributes:
         clock: measures how long a source has been unreadable.
         silent: the triggers that received no event within their `silence` period, with that period.
+        lost_events: the alarms for the triggers that could not decide on a recent event.
     """
 
     clock: Clock
     read: dict[str, SourceState] = field(default_factory=dict)
     silent: dict[str, str] = field(default_factory=dict)
+    lost_events: Sequence[Alarm] = ()
 
     def fail(self, trigger: str, error: str) -> None:
         """Record why a trigger's source cannot be read, or clear the error with ""."""
@@ -52,11 +52,10 @@ class SourceStates(Collector):
         state.failing_us = (state.failing_us or self.clock.monotonic_us()) if error else 0
         state.lag = None  # no longer known
 
-    def note(self, trigger: str, lag: int | None, position_error: str = "") -> None:
+    def note(self, trigger: str, lag: int | None) -> None:
         """Record that a trigger's source was read, and how many messages are waiting in it."""
         self.fail(trigger, "")
         self.read[trigger].lag = lag
-        self.read[trigger].position_error = position_error
 
     def retain_only(self, triggers: Collection[str]) -> None:
         """Drop the source health of all triggers but these, as the others are no longer read."""
@@ -67,6 +66,7 @@ class SourceStates(Collector):
         """Drop the state of all triggers' event sources, because another node now reads them."""
         self.read.clear()
         self.silent.clear()
+        self.lost_events = ()
 
     def status_documents(self) -> list[TriggerSource]:
         """Return the status of each trigger's source.
@@ -87,6 +87,7 @@ class SourceStates(Collector):
 
     def alarms(self) -> Iterator[Alarm]:
         """Yield alarms for the triggers that fail or receive no events."""
+        yield from self.lost_events
         now_us = self.clock.monotonic_us()
         for trigger, state in sorted(self.read.copy().items()):
             namespace, _, name = trigger.partition("/")
@@ -94,13 +95,6 @@ class SourceStates(Collector):
                 yield Alarm(
                     AlarmCode.TRIGGER_SOURCE_FAILING,
                     f"the trigger {trigger} cannot read its source: {state.error}",
-                    name,
-                    namespace,
-                )
-            if reason := state.position_error:
-                yield Alarm(
-                    AlarmCode.TRIGGER_POSITION_NOT_STORED,
-                    f"the trigger {trigger} misses messages during outages: {reason}",
                     name,
                     namespace,
                 )
@@ -136,4 +130,3 @@ def source_states(node: NodeContext) -> SourceStates:
 
 def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     yield from node.get(source_states).alarms()
-    yield from node.gate.writer(LostEvents).alarms()

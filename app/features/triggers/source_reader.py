@@ -34,6 +34,8 @@ from engine.dispatch.source import (
     event_from_message,
     sources,
 )
+from engine.history.queries.events import latest_events
+from engine.history.readable import Readable
 from engine.model.connection import Connection
 from engine.model.events.event import Event
 from engine.model.kinds.trigger import TriggerSpec
@@ -80,8 +82,9 @@ class SourceContext:
 class SourceReader:
     """Consumes one trigger's source, such as a queue, topic or bucket."""
 
-    def __init__(self, trigger: Resource, reading: SourceContext):
+    def __init__(self, trigger: Resource, reading: SourceContext, history: Readable):
         self._trigger = trigger
+        self._history = history
         self._reading = reading
         self._spec = TriggerSpec.model_construct(None, **trigger.body)
         self._name = f"{trigger.namespace}/{trigger.name}"
@@ -121,8 +124,7 @@ class SourceReader:
                 async with asyncio.timeout(READ_TIMEOUT_S):
                     if messages:
                         await source.settle()
-                    position_error = getattr(source, "position_error", "")
-                    states.note(self._name, await source.lag(), position_error)
+                    states.note(self._name, await source.lag())
         finally:
             with contextlib.suppress(Exception):  # the connection may already be closed
                 async with asyncio.timeout(CLOSE_S):
@@ -132,8 +134,17 @@ class SourceReader:
         reading = self._reading
         self._protocol = "s3" if server.scheme in WEB else protocol_of(server.scheme)
         since_us = max(self._trigger.updated_us, reading.clock.now_us() - LOOKBACK_MAX_US)
+        latest = await asyncio.to_thread(
+            latest_events, self._history, self._trigger.namespace, self._trigger.name, 1
+        )
         subscription = SourceConfig(
-            server, self._spec.topic, self._consumer_name, since_us, reading.limits, reading.clock
+            server,
+            self._spec.topic,
+            self._consumer_name,
+            since_us,
+            reading.limits,
+            reading.clock,
+            last_event_us=latest[0].at_us if latest else 0,
         )
         # In a thread, because the first call imports the protocol's library.
         connect = await asyncio.to_thread(sources.get, self._protocol or server.scheme)

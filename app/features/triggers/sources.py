@@ -1,4 +1,4 @@
-"""Leader task that reads the sources of all triggers, and detects silent triggers."""
+"""Leader task that reads the sources of all triggers, and detects triggers that lose events."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Final
 
 import structlog
 
+from app.features.triggers.lost_events import lost_event_alarms
 from app.features.triggers.source_reader import SourceContext, SourceReader
 from app.node.resource_tasks import ResourceTasks
 from engine.core.containment import contained
@@ -25,7 +26,7 @@ log = structlog.get_logger(__name__)
 POLL_INTERVAL_S: Final = 1.0
 """Seconds between checks for changed triggers or connections."""
 SILENCE_CHECK_INTERVAL_S: Final = 10.0
-"""Seconds between checks for triggers that have stopped receiving events."""
+"""Seconds between checks for triggers that have stopped receiving events, or lose them."""
 
 
 class SourceManager:
@@ -40,7 +41,9 @@ class SourceManager:
         self._reading = reading
         self._history = history
         self._readers = ResourceTasks(
-            "source-reader", reading.view, lambda trigger: SourceReader(trigger, reading).run()
+            "source-reader",
+            reading.view,
+            lambda trigger: SourceReader(trigger, reading, history).run(),
         )
 
     async def run(self) -> None:
@@ -78,9 +81,16 @@ class SourceManager:
         while True:
             try:
                 await self.check_silence()
+                await self.check_lost_events()
             except ChronosError as error:
                 log.warning("silent trigger check failed", error=str(error))
             await asyncio.sleep(SILENCE_CHECK_INTERVAL_S)
+
+    async def check_lost_events(self) -> None:
+        """Record the triggers that could not decide on a recent event, on whichever node."""
+        self._reading.states.lost_events = await asyncio.to_thread(
+            lost_event_alarms, self._history, [*self._triggers()], self._reading.clock.now_us()
+        )
 
     async def check_silence(self) -> None:
         """Record the triggers that have received no event within their `silence` period."""

@@ -14,7 +14,6 @@ from typing import Final, NamedTuple
 import orjson
 
 from app.features.triggers.event_schemas import Schemas
-from app.features.triggers.lost_events import LostEvents
 from app.features.triggers.matching import (
     Listener,
     Listeners,
@@ -46,7 +45,7 @@ from engine.model.expressions.expression import Work
 from engine.model.resource import Resource
 from engine.state.event_batches import namespace_of
 from engine.state.messages import Accepted
-from engine.state.messages.events import LeftEvent, TakeEvents
+from engine.state.messages.events import EventProblem, LeftEvent, TakeEvents
 from engine.state.rules.events import OWN_RUN_MARKER
 from engine.state.rules.sequences import PARTIAL_MATCH_MARKER
 
@@ -71,8 +70,7 @@ class TriggerOutcome(NamedTuple):
     """The outcome of an event at one trigger: the run it started, or why it started none.
 
     `trigger` is `namespace/name`. `repeated` is true if the trigger had already accepted the event.
-    `is_misdirected` is true if the event must be sent to another region instead, and
-    `is_lost` if an error kept the trigger from processing it.
+    `is_misdirected` is true if the event must be sent to another region instead.
     """
 
     trigger: str
@@ -80,11 +78,10 @@ class TriggerOutcome(NamedTuple):
     repeated: bool = False
     reason: str = ""
     is_misdirected: bool = False
-    is_lost: bool = False
 
 
-_IgnoredEvent = tuple[Intake, str, str]
-"""A trigger's settings, an event that it does not accept, and the reason."""
+_IgnoredEvent = tuple[Intake, str, Mismatch]
+"""A trigger's settings, an event that it does not accept, and why."""
 _Request = tuple[list[MatchedEvent], list[_IgnoredEvent]]
 _Runs = list[tuple[ExecutionId, bool]]
 """For each matched event, its run and whether the event is a duplicate."""
@@ -108,7 +105,6 @@ class EventWrites:
         )
         self._listeners = Listeners(gate.view, gate.view.resource_changes)
         self.schemas = Schemas(gate.view)
-        self._lost = gate.writer(LostEvents)
         self._in_flight_bytes = Counter[str]()
         self._paced_until_us: dict[str, int] = {}
         # One team's slow filters must not occupy all threads of the shared pool.
@@ -164,9 +160,7 @@ class EventWrites:
                     raise Refused("CONFLICT", outcome.reason)
         if dry_run:
             return fates
-        for outcome in chain.from_iterable(fates):
-            if outcome.is_lost:
-                self._lost.note(outcome.trigger)
+        ignored = [*self._worth_recording(ignored)]
         if not (passed or ignored):
             return fates
         requests: defaultdict[str, _Request] = defaultdict(lambda: ([], []))
@@ -190,9 +184,9 @@ class EventWrites:
         Raises:
             ChronosError: there is no leader.
         """
-        self._lost.note(f"{trigger.namespace}/{trigger.name}")
         intake = self._intake(listener_of(trigger), self._clock.now_us())
-        ignored = [(intake, orjson.dumps(event).decode(), reason) for event in events]
+        mismatch = Mismatch(reason, EventProblem.ERROR)
+        ignored = [(intake, orjson.dumps(event).decode(), mismatch) for event in events]
         await self._submit(trigger.namespace, ([], ignored))
 
     # ---- matching events to triggers --------------------------------------------------------
@@ -266,7 +260,7 @@ class EventWrites:
                     report_item_failure("trigger", listener.name, error)
                     intake = listener.intake
                     outcome = Mismatch(
-                        f"the trigger failed: {describe_error(error)}", is_error=True
+                        f"the trigger failed: {describe_error(error)}", EventProblem.ERROR
                     )
                 if isinstance(outcome, MatchedEvent):
                     if can_redirect and (reason := redirection(intake.job_id)):
@@ -276,13 +270,17 @@ class EventWrites:
                     passed.append((number, len(fates[-1]), outcome))
                     fates[-1].append(TriggerOutcome(listener.name))
                     continue
-                reason, is_error = outcome
-                fates[-1].append(TriggerOutcome(listener.name, reason=reason, is_lost=is_error))
-                last_noted_us = listeners.noted.get((listener.name, is_error), 0)
-                if now - last_noted_us >= IGNORED_RECORD_INTERVAL_US:
-                    listeners.noted[listener.name, is_error] = now
-                    ignored.append((intake, text, reason))
+                fates[-1].append(TriggerOutcome(listener.name, reason=outcome.reason))
+                ignored.append((intake, text, outcome))
         return fates, passed, ignored
+
+    def _worth_recording(self, ignored: Sequence[_IgnoredEvent]) -> Iterator[_IgnoredEvent]:
+        """Yield at most one ignored event in each interval, for each trigger and problem."""
+        noted, now = self._listeners.noted, self._clock.now_us()
+        for intake, text, why in ignored:
+            if now - noted.get((intake.trigger, why.problem), 0) >= IGNORED_RECORD_INTERVAL_US:
+                noted[intake.trigger, why.problem] = now
+                yield intake, text, why
 
     def _redirection(self, job_id: str) -> str:
         """Return where to send a job's events if its data residency forbids this region."""
@@ -439,6 +437,7 @@ def _command(
     )
     numbers = {intake: number for number, intake in enumerate(intakes)}
     senders = tuple(sender for _, sender in intakes)
+    problems = tuple(why.problem for _, _, why in ignored)
     return TakeEvents(
         intakes=tuple(intake for intake, _ in intakes),
         senders=senders if any(senders) else (),
@@ -446,7 +445,8 @@ def _command(
             match.event._replace(intake=numbers[match.intake, match.sender]) for match in passed
         ),
         left=tuple(
-            LeftEvent(numbers[intake, ""], text, reason) for intake, text, reason in ignored
+            LeftEvent(numbers[intake, ""], text, why.reason) for intake, text, why in ignored
         ),
+        problems=problems if any(problems) else (),
         known_upto=upto,
     )

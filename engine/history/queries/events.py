@@ -54,10 +54,12 @@ def event_rows(fact: EventsTaken | EventsLeft) -> Iterator[tuple[Any, ...]]:
             yield (
                 *identity,
                 *_values(accepted.event, accepted.key, accepted.mark, fact.batch.id, ""),
+                None,
             )
     else:
         for ignored in fact.events:
-            yield (*identity, *_values(ignored.event, "", ignored.mark, "", ignored.reason))
+            values = _values(ignored.event, "", ignored.mark, "", ignored.reason)
+            yield (*identity, *values, fact.problem.value if fact.problem else None)
 
 
 def _values(text: str, key: str, mark: int, run: ExecutionId, reason: str) -> tuple[Any, ...]:
@@ -94,6 +96,18 @@ def latest_events(
     return [
         TriggerEventRecord(*row) for row in fetch_all(history, sql("latest_events"), parameters)
     ]
+
+
+def event_problems(history: Readable, since_us: Instant) -> dict[tuple[str, str, str], Instant]:
+    """Return when triggers last had a problem with an event, by namespace, name and problem."""
+    rows = fetch_all(history, sql("event_problems"), {"since": since_us})
+    return {(namespace, trigger, problem): at_us for namespace, trigger, problem, at_us in rows}
+
+
+def has_accepted_event(history: Readable, namespace: str, trigger: str, since_us: Instant) -> bool:
+    """Return whether a trigger has accepted any event since a time."""
+    parameters = {"namespace": namespace, "trigger": trigger, "since": since_us}
+    return bool(fetch_all(history, sql("first_accepted_event"), parameters))
 
 
 def event_log(

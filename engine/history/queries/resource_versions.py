@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 import orjson
@@ -20,6 +21,8 @@ class ResourceHistory(NamedTuple):
     deleted: Document | None
     last_deleted_us: Instant = 0
     """When a resource of this name was last deleted, even if it has been created again."""
+    former_job_names: Mapping[int, str] = {}
+    """For each version in which the resource followed a renamed or moved job, its earlier name."""
 
 
 def resource_history(history: Readable, key: str) -> ResourceHistory:
@@ -29,12 +32,14 @@ def resource_history(history: Readable, key: str) -> ResourceHistory:
     with history.cursor() as db:
         rows = db.execute(sql("resource_versions"), parameters).fetchall()
         [(last_deleted_us,)] = db.execute(sql("resource_last_deleted"), parameters).fetchall()
-    versions, deleted = list[Document](), None
-    for change, version, config, fields, recorded_us, author, comment in rows:
+    versions, deleted, former_job_names = list[Document](), None, dict[int, str]()
+    for change, version, config, fields, recorded_us, author, comment, former_job_name in rows:
         if change == "deleted":
             if not versions:  # otherwise it has been restored
                 deleted = {"at": rfc3339(recorded_us), "by": author, "comment": comment}
             continue
+        if former_job_name:
+            former_job_names[version] = former_job_name
         versions.append(
             {
                 "version": version,
@@ -45,4 +50,4 @@ def resource_history(history: Readable, key: str) -> ResourceHistory:
                 "comment": comment,
             }
         )
-    return ResourceHistory(versions, deleted, last_deleted_us)
+    return ResourceHistory(versions, deleted, last_deleted_us, former_job_names)

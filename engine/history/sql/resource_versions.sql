@@ -1,6 +1,6 @@
 -- The versions of one resource since it was last created, newest first.
 -- A rollback that restores a deleted resource continues its versions.
-SELECT change, version, config, fields, epoch_us(recorded_at), changed_by, comment
+SELECT change, version, config, fields, epoch_us(recorded_at), changed_by, comment, former_job_name
 FROM resource_versions
 WHERE kind = $kind AND namespace = $namespace AND name = $name
     AND raft_index >= (

@@ -20,9 +20,10 @@ def resource_change(event: ResourceSaved | ResourceDeleted, actor: str) -> Value
     The resource's kind is not consulted, because this node may not know it.
     """
     resource = event.resource
-    change, fields = "deleted", tuple[str, ...]()
+    change, fields, former_job_name = "deleted", tuple[str, ...](), None
     if isinstance(event, ResourceSaved):
         change, fields = "created" if resource.version == 1 else "updated", event.fields
+        former_job_name = event.former_job_name or None
     author = actor or resource.updated_by
     identity = resource.kind, resource.namespace, resource.name
     return (
@@ -33,6 +34,7 @@ def resource_change(event: ResourceSaved | ResourceDeleted, actor: str) -> Value
         event.comment,
         fields,
         as_written(resource),
+        former_job_name,
     )
 
 

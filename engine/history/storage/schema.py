@@ -303,6 +303,11 @@ RESOURCE_VERSIONS: Final = Table(
         Column(
             "config", "JSON", "The document after the change, without defaults; secrets redacted"
         ),
+        Column(
+            "former_job_name",
+            "VARCHAR",
+            "Earlier name of the job whose rename or move caused the change; otherwise NULL",
+        ),
     ),
 )
 
@@ -414,6 +419,11 @@ EVENTS: Final = Table(
         Column("execution_id", "VARCHAR", "ID of the run that the event started; empty if ignored"),
         Column("reason", "VARCHAR", "Why the event was ignored"),
         Column("event", "JSON", "The event, without its data if that is large"),
+        Column(
+            "problem",
+            "VARCHAR",
+            "error or missing_field, if the trigger could not decide on the event; otherwise NULL",
+        ),
     ),
 )
 

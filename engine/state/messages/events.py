@@ -5,6 +5,7 @@ Any node accepts incoming events, and the leader starts their runs.
 
 from __future__ import annotations
 
+from enum import StrEnum
 from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
@@ -46,11 +47,19 @@ class LeftEvent(NamedTuple):
     mark: int = 0
 
 
+class EventProblem(StrEnum):
+    """What kept a trigger from deciding whether to accept an event."""
+
+    ERROR = "error"
+    MISSING_FIELD = "missing_field"
+
+
 class TakeEvents(Command, frozen=True, kw_only=True):
     """Accept incoming events for triggers, each at most once.
 
     `known_upto` works as in `TriggerJob`. If `senders` is set, it has the caller for each of
-    `intakes`, which then lists a trigger once for each caller.
+    `intakes`, which then lists a trigger once for each caller. If `problems` is set, it has an
+    entry for each of `left`.
     """
 
     LEVEL = 3
@@ -61,6 +70,7 @@ class TakeEvents(Command, frozen=True, kw_only=True):
     left: tuple[LeftEvent, ...] = ()
     known_upto: int = 0
     senders: tuple[str, ...] = ()
+    problems: tuple[EventProblem | None, ...] = ()
 
     def sender_of(self, event: TakenEvent) -> str:
         """Return the user or API key that sent an event, or "" if it is not known."""
@@ -128,6 +138,7 @@ class EventsLeft(Event, frozen=True, kw_only=True):
     job: Job | None
     events: tuple[LeftEvent, ...]
     index: int = 0
+    problem: EventProblem | None = None
 
 
 class SequenceMoved(Event, frozen=True, kw_only=True):

@@ -165,6 +165,8 @@ class ResourceSaved(Event, frozen=True, kw_only=True):
     before: Resource | None = None
     outdated_workflows: tuple[JobId, ...] = ()
     """The workflows whose approver of this name is an earlier, deleted resource."""
+    former_job_name: str = ""
+    """The earlier name of the job whose rename or move the resource has followed."""
 
     def to_document(self, reading: EventContext) -> Document:
         resource = self.resource

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Generator, Iterable, Sequence
-from itertools import groupby, islice
+from itertools import groupby, islice, repeat
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
@@ -92,10 +92,11 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
             yield from follow(state, command, group_key, job, numbers, runs, context)
         else:
             yield from _add_to_batches(state, command, group_key, job, numbers, runs, context)
-    for number, group in groupby(command.left, key=lambda event: event.intake):
-        intake = command.intakes[number]
+    ignored = zip(command.left, command.problems or repeat(None), strict=False)
+    for (number, problem), group in groupby(ignored, key=lambda pair: (pair[0].intake, pair[1])):
+        intake, events = command.intakes[number], tuple(event for event, _ in group)
         job = state.jobs.get(intake.job_id)
-        yield EventsLeft(trigger=intake.trigger, job=job, events=tuple(group))
+        yield EventsLeft(trigger=intake.trigger, job=job, events=events, problem=problem)
     run_ids = (
         OWN_RUN_MARKER if run == event.run else run
         for run, event in zip(runs, command.events, strict=True)

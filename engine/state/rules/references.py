@@ -127,6 +127,14 @@ def follow_job(state: State, before: Job, job: Job, context: Context) -> Iterato
         comment = f"the job {before.name} was moved to {name}"
         for discussion in _discussions_of(state, before):
             yield from _move_discussion(state, discussion, job.namespace, comment, context)
+    for saved in _followers(state, before, job, comment, context):
+        yield structs.replace(saved, former_job_name=before.name)
+
+
+def _followers(
+    state: State, before: Job, job: Job, comment: str, context: Context
+) -> Iterator[ResourceSaved]:
+    """Yield the next version of each resource that names a renamed or moved job."""
     for resource, reference in references_to(JOB, state.resources.values()):
         if reference.effect in (Effect.FOLLOW, Effect.EXTEND) and may_select(resource, before, job):
             names = _new_names(resource, reference, before, job)
@@ -179,7 +187,7 @@ def _rewrite(
     names: Mapping[str, Sequence[str]],
     comment: str,
     context: Context,
-) -> Iterator[Event]:
+) -> Iterator[ResourceSaved]:
     """Replace names in a resource's field, unless the field would become too long to be valid."""
     if names.keys().isdisjoint(reference.names(resource.body)):
         return

@@ -10,7 +10,7 @@ import pytest
 
 from app.features.triggers import writes as events
 from app.features.triggers.internal_events import InternalEventReader
-from app.features.triggers.lost_events import LostEvents
+from app.features.triggers.lost_events import lost_event_alarms
 from app.features.triggers.writes import EventWrites
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.api_node import ApiNode
@@ -269,25 +269,40 @@ async def test_a_run_is_replayed_with_the_values_of_its_event(client, api_node):
     assert api_node.store.view.execution(replay).change.url == "http://127.0.0.1:9/orders/a%2F7"
 
 
+def alarms_of(api_node):
+    store, history = api_node.store, api_node.history
+    assert history.wait_for(store.index, 10)
+    alarms = lost_event_alarms(history, store.view.resources("trigger"), store.now_us())
+    return " ".join(alarm.message for alarm in alarms)
+
+
 @pytest.mark.parametrize(
-    ("data", "fields", "is_lost"),
+    ("data", "fields", "message"),
     [
-        ({"total": 1}, {}, False),
-        ({"refund": 200}, {}, False),
-        ("a text", {}, False),
-        ({"total": "200"}, {}, True),
-        ({"total": 200}, {"key": "event.data.customer", "debounce": "1m"}, True),
+        ({"total": 1}, {}, ""),
+        ({"totl": 200}, {}, "has matched no event"),
+        ({"totl": 200}, {"filter": "has(event.data.total) && event.data.total > 100"}, ""),
+        ({"total": "200"}, {}, "could not process an event"),
+        ({"total": 200}, {"key": "event.data.customer", "debounce": "1m"}, "could not process"),
     ],
 )
 async def test_an_event_that_a_trigger_cannot_judge_raises_an_alarm(
-    client, api_node, data, fields, is_lost
+    client, api_node, data, fields, message
 ):
     await post_ok(client, "jobs", JOB)
-    await post_ok(client, "triggers", TRIGGER | fields | {"filter": "event.data.total > 100"})
-    lost = api_node.services.gate.writer(LostEvents)
+    await post_ok(client, "triggers", TRIGGER | {"filter": "event.data.total > 100"} | fields)
     await client.post("/api/v1/events?dry_run=true", json=ORDER | {"data": data})
-    assert not [*lost.alarms()]
+    assert not alarms_of(api_node)
     await send(client, ORDER | {"data": data})
-    assert [alarm.subject for alarm in lost.alarms()] == ["paid"] * is_lost
+    assert message in alarms_of(api_node)
+    assert bool(alarms_of(api_node)) == bool(message)
     await client.patch("/api/v1/triggers/paid", json={"filter": "true"})
-    assert not [*lost.alarms()]
+    assert not alarms_of(api_node)
+
+
+async def test_a_filter_that_has_matched_may_skip_events_of_another_shape(client, api_node):
+    await post_ok(client, "jobs", JOB)
+    await post_ok(client, "triggers", TRIGGER | {"filter": "event.data.total > 100"})
+    await send(client, ORDER | {"id": "1", "data": {"total": 200}})
+    await send(client, ORDER | {"id": "2", "data": {"refund": 200}})
+    assert not alarms_of(api_node)

@@ -13,7 +13,6 @@ import orjson
 import pytest
 from httpx import ASGITransport, AsyncClient
 
-from app.features.triggers.lost_events import LostEvents
 from app.features.triggers.metrics import GRACE_US, SourceStates, source_states
 from app.features.triggers.source_reader import TOO_LARGE_REASON, SourceContext
 from app.features.triggers.sources import SourceManager
@@ -199,7 +198,7 @@ async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path,
 async def test_an_oversized_message_is_skipped_without_blocking_others(
     tmp_path: Path,
 ) -> None:
-    async with leader_with_source(tmp_path) as (api_node, server, read, _):
+    async with leader_with_source(tmp_path) as (api_node, server, read, states):
         server.messages += [
             SourceMessage("1", b'"' + b"a" * (1 << 20) + b'"'),
             SourceMessage("2", b"{}"),
@@ -213,5 +212,6 @@ async def test_an_oversized_message_is_skipped_without_blocking_others(
             for event in latest_events(api_node.history, "default", "t", 9)
         }
         assert reasons == {"1": TOO_LARGE_REASON, "2": ""}
-        [alarm] = api_node.services.gate.writer(LostEvents).alarms()
+        await read.check_lost_events()
+        [alarm] = states.alarms()
         assert "default/t could not process an event" in alarm.message

@@ -45,10 +45,6 @@ class RabbitSource:
         self._last_delivery_tag = 0
         """Delivery tag of the last message that was read on this channel."""
 
-    @property
-    def position_error(self) -> str:
-        return self._offsets.refusal if self._offsets else ""
-
     async def begin(self) -> None:
         """Start consuming, so that the RabbitMQ server pushes messages."""
         await self._channel.basic_qos(prefetch_count=PREFETCH_MAX)

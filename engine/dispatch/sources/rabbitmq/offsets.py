@@ -8,22 +8,17 @@ after the reader, where the next leader finds it.
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Final, Literal
+from typing import Final
 
 import aiormq
 from aiormq.channel import Channel
 
-from engine.core.clock import SECOND_US, to_datetime
+from engine.core.clock import to_datetime
 from engine.dispatch.protocols.rabbitmq import PERSISTENT, RabbitClient
 from engine.dispatch.source import SourceConfig
 
 OFFSET: Final = "x-stream-offset"
 """Name of the consumer argument for the start position, and of a message's offset header."""
-FIRST_READ_US: Final = 60 * SECOND_US
-"""How far back in time a stream reader without a stored position starts, at most.
-
-Earlier releases stored no position, and messages that they read must not start jobs again.
-"""
 
 Position = int | datetime
 """Position in a RabbitMQ stream: the next offset, or the time from which to read."""
@@ -57,14 +52,14 @@ class OffsetStore:
     def __init__(self, channel: Channel, config: SourceConfig):
         self._channel = channel
         self._config = config
-        self.refusal = ""
-        """Why the position cannot be stored, if it cannot."""
 
-    async def load(self) -> Position | Literal["next"]:
+    async def load(self) -> Position:
         """Return the stream position from which to start reading.
 
-        The first call also stores the position, so that an outage cannot move it. A user who lacks
-        the permission to store it reads only new messages.
+        The first call also stores the position, so that an outage cannot move it.
+
+        Raises:
+            ConnectionError: the user may not store it, and so would miss messages in an outage.
         """
         channel, config = self._channel, self._config
         try:
@@ -75,21 +70,18 @@ class OffsetStore:
             )
             stored = await channel.basic_get(config.reader)
             if stored.delivery_tag is None:
-                since_us = max(config.since_us, config.clock.now_us() - FIRST_READ_US)
-                position: Position = to_datetime(since_us)
+                position: Position = to_datetime(max(config.since_us, config.last_event_us))
                 await self.save(position)
                 return position
             await channel.basic_nack(stored.delivery_tag, requeue=True)
         except aiormq.ChannelAccessRefused as error:
-            self.refusal = f"its offset cannot be stored in the queue {config.reader}: {error}"
-            return "next"
+            reason = f"its offset cannot be stored in the queue {config.reader}: {error}"
+            raise ConnectionError(reason) from None
         text = stored.body.decode()
         return int(text) if text.isdecimal() else datetime.fromisoformat(text)
 
     async def save(self, position: Position) -> None:
         """Replace the stored stream position, and wait until RabbitMQ has confirmed it."""
-        if self.refusal:
-            return
         await self._channel.basic_publish(
             str(position).encode(),
             routing_key=self._config.reader,
