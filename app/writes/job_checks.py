@@ -8,6 +8,7 @@ from typing import Any
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.job import Job, JobSpec, MissedRunPolicy
+from engine.model.jobs.upstream_paths import folders_provided, folders_read
 from engine.model.machine import Machine
 from engine.model.repository_sync import SyncedResource
 from engine.model.resource import Resource
@@ -71,6 +72,7 @@ def check_ignored_fields(document: Mapping[str, Any], spec: JobSpec, stored: Job
         *_unused_retry_policy(document, spec, before),
         *_unused_recipients(spec, before),
         *_declarations_as_defaults(spec, before),
+        *_abandoned_folders(spec, before),
     ]
     InvalidDocument.raise_if_any(problems)
 
@@ -99,6 +101,21 @@ def _declarations_as_defaults(spec: JobSpec, before: JobSpec | None) -> Iterator
         if looks_like_declaration(declared.default) and declared not in stored:
             hint = "write inputs as a list, such as [{name: day, type: date}]"
             yield Problem(f"inputs.{declared.name}", "types can only be declared in a list", hint)
+
+
+def _abandoned_folders(spec: JobSpec, before: JobSpec | None) -> Iterator[Problem]:
+    """Find a path that an edit has left behind, such as one with a dependency's former name.
+
+    Other unknown folders are accepted, because a workflow that runs the job can provide them.
+    """
+    if not (before and before.depends_on and spec.reads_upstream_files):
+        return
+    read, read_before = folders_read(spec), folders_read(before)
+    provided, provided_before = folders_provided(spec), folders_provided(before)
+    if len(read & provided) < len(read_before & provided_before):
+        for folder in sorted(read - provided - (read_before - provided_before)):
+            reason = f"{folder} is missing, but the job reads $CHRONOS_UPSTREAM/{folder}"
+            yield Problem("dependencies", reason, "add it, or correct the path")
 
 
 def surprising_fields(

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 from functools import partial
 from typing import Any, Final
 
-from msgspec import structs
-
+from app.writes.job_readers import after_rename, check_readers
 from app.writes.namesakes import (
     FindHistory,
     FindVersion,
@@ -19,12 +17,12 @@ from app.writes.namesakes import (
 )
 from app.writes.policies import add_warning
 from engine.core.errors import Problem
-from engine.core.ids import Instant, qualified_ref
+from engine.core.ids import Instant
 from engine.guard.caller import access_of, actor_name_of
 from engine.guard.need import Need
 from engine.guard.roles import BUILT_IN
-from engine.model.expressions.expression import strings_in
 from engine.model.jobs.job import Job
+from engine.model.jobs.upstream_paths import folders_read
 from engine.model.kinds import KINDS, ValidatedResource
 from engine.model.references import (
     DELETED_PREFIX,
@@ -37,18 +35,17 @@ from engine.model.references import (
     approvers_of,
     references_to,
 )
-from engine.model.renaming import renamed_fields
 from engine.model.resource import REPOSITORY, Resource, key_of
 from engine.state.messages import Command, Rejected
 from engine.state.messages.jobs import DeleteJob, UpdateJob
 from engine.state.messages.resources import ApplyResources
+from engine.state.origin import Region
 from engine.state.referrers import used_by_hidden
 from engine.state.rules.references import may_select
 from engine.state.view import View
 
 _TYPO_SIMILARITY: Final = 0.8
 _SELECTORS: Final = (Effect.FOLLOW, Effect.EXTEND)
-_EVENT_EXPRESSIONS: Final = ("filter", "key", "without")
 
 
 def is_visible(actor: str, item: Job | Resource) -> bool:
@@ -247,19 +244,20 @@ def warn_about_approvals(view: View, deleted: Resource, actor: str) -> None:
 
 
 def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
-    """Warn about the selectors, report jobs and expressions that do not follow a job's new name."""
-    name = f"{before.namespace}/{before.name}"
-    left: list[Job | Resource] = [
-        resource
-        for resource, reference in references_to(JOB, view.resources())
-        if reference.effect is Effect.FOLLOW
-        and f"{JOB}/{name}" in reference.keys(resource.namespace, resource.body)
-        and not may_select(resource, before, job)
-    ]
-    if job.namespace != before.namespace:
-        left += (each for each in view.jobs() if each.spec.report and each.spec.report.job == name)
-    _warn(job, left, actor, f"names {name}, and no longer covers this job")
-    _warn_about_readers_of_files(view, before, job, actor)
+    """Check what names a job that is renamed or moved, and warn about files that may do so too.
+
+    Raises:
+        InvalidDocument: a job or resource would be cut off from the job.
+    """
+    if not isinstance(actor, Region):  # the change has already been made in that region
+        check_readers(view, before, job, partial(is_visible, actor))
+    # Code can build a path in any way, so the rename cannot be written into it.
+    dependents = (
+        other
+        for other in view.waited_for_by(job.id)
+        if other.spec.reads_upstream_files and (other.spec.code or not folders_read(other.spec))
+    )
+    _warn(job, dependents, actor, f"now finds its files in $CHRONOS_UPSTREAM/{job.name}")
     outdated_names = _names_of(before) - _names_of(job)
     in_git = _managed_by_git(view)
     selecting = (
@@ -269,63 +267,9 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
         and may_select(resource, before, job)
         and not outdated_names.isdisjoint(reference.names(resource.body))
     )
-    renamed = _after_rename(view, in_git, before, job)
-    rewritten = [new for old, new in zip(in_git, renamed, strict=True) if old != new]
+    rewritten = (each for each in in_git if after_rename(view, each, before, job) != each)
     predicate = "is managed by Git, and has the old name there; edit the repository"
     _warn(job, (*selecting, *rewritten), actor, predicate)
-    listeners = [*view.resources("trigger"), *view.resources("subscription")]
-    listeners = _after_rename(view, listeners, before, job)
-    outdated = (listener for listener in listeners if _has_outdated_literal(listener, before, job))
-    predicate = f"refers to {name} in an expression, and may no longer match its events; edit it"
-    _warn(job, outdated, actor, predicate)
-
-
-def _after_rename(
-    view: View, resources: Sequence[Resource], before: Job, job: Job
-) -> list[Resource]:
-    """Return resources with the texts that they will have once a job is renamed or moved."""
-    if job.namespace != before.namespace or not view.rules().follows_renames_in_texts:
-        return [*resources]
-    rename = view.rename_of(before, job.name)
-    return [
-        structs.replace(resource, body=resource.body | renamed_fields(resource, rename))
-        for resource in resources
-    ]
-
-
-def _warn_about_readers_of_files(view: View, before: Job, job: Job, actor: str) -> None:
-    """Warn about the dependents, reports and queries that find a job's files by its name."""
-    name = f"{before.namespace}/{before.name}"
-    if name == f"{job.namespace}/{job.name}":
-        return
-    dependents = (other for other in view.waited_for_by(job.id) if other.spec.reads_upstream_files)
-    _warn(job, dependents, actor, f"now finds its files in $CHRONOS_UPSTREAM/{job.name}")
-    readers = [
-        report
-        for report in _after_rename(view, view.resources("report"), before, job)
-        for part in report.body.get("queries", ())
-        if "file" in part and qualified_ref(part["file"]["job"], report.namespace) == name
-    ]
-    names = "|".join(map(re.escape, (name, before.name)))
-    call = re.compile(rf"(?i:run_file)\s*\(\s*'({names})['.]")
-    queries = _after_rename(view, view.resources("query"), before, job)
-    readers += (query for query in queries if call.search(query.body["sql"]))
-    _warn(job, readers, actor, f"reads the files of {name}; write the new name there")
-
-
-def _has_outdated_literal(listener: Resource, before: Job, job: Job) -> bool:
-    """Return whether a trigger or subscription has a literal that a job's events now lack."""
-    body = listener.body
-    namespaces = KINDS[listener.kind].spec.model_construct(**body).reads(listener.namespace)
-    if {"", before.namespace}.isdisjoint(namespaces):
-        return False
-    expressions = [*(body.get(name, "") for name in _EVENT_EXPRESSIONS), *body.get("sequence", ())]
-    literals = {text for expression in expressions for text in strings_in(expression)}
-    if before.id in literals and {"", job.namespace}.isdisjoint(namespaces):
-        return True
-    prefixes = ("", f"{before.namespace}/", f"/jobs/{before.namespace}/")
-    names = (before.name, *(f"{before.name}.{step}" for step in before.spec.steps))
-    return not literals.isdisjoint(prefix + name for prefix in prefixes for name in names)
 
 
 def _warn(

@@ -11,6 +11,7 @@ from msgspec import json, structs
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.pipelines import pipeline_file
+from engine.model.jobs.upstream_paths import folders_provided, with_renamed_folder
 from engine.state.view import View
 
 
@@ -132,6 +133,8 @@ def _with_upstream_name(spec: JobSpec, old: str, new: str) -> JobSpec:
     renamed = {f"{spec.namespace}/{old}": f"{spec.namespace}/{new}"}
     names = tuple(renamed.get(name, name) for name in spec.depends_on)
     spec = structs.replace(spec, dependencies=structs.replace(spec.dependencies, depends_on=names))
+    if old not in folders_provided(spec):  # otherwise the folder is that of a step
+        spec = with_renamed_folder(spec, old, new)
     if not spec.reads_upstream:
         return spec
     # Expressions can be in any text of the spec, so they are replaced in its JSON.

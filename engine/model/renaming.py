@@ -87,20 +87,24 @@ def jobs_named_in_texts(kind: str, body: Mapping[str, Any]) -> set[str]:
     return files.union(*(part["view"].get("jobs", ()) for part in parts if part.get("view")))
 
 
+def event_expressions(listener: Mapping[str, Any]) -> list[str]:
+    """Return the expressions in the body of a trigger or subscription that read an event."""
+    return [*(listener.get(name, "") for name in _EVENT_EXPRESSIONS), *listener.get("sequence", ())]
+
+
 def _compared_jobs(listener: Mapping[str, Any]) -> Iterator[str]:
     """Yield the strings with which a trigger or subscription compares the job of an event."""
-    expressions = [listener.get(name, "") for name in _EVENT_EXPRESSIONS]
-    for expression in (*expressions, *listener.get("sequence", ())):
+    for expression in event_expressions(listener):
         for comparison in _COMPARISON.findall(expression):
             yield from (string[1:-1] for string in _COMPARED_STRING.findall(comparison) if string)
 
 
 def _trigger_fields(trigger: Resource, rename: Rename) -> dict[str, Any]:
     started = rename.of_reference(trigger.body["job"], trigger.namespace)
-    return _event_expressions(trigger, rename) | {"job": started}
+    return _listener_fields(trigger, rename) | {"job": started}
 
 
-def _event_expressions(listener: Resource, rename: Rename) -> dict[str, Any]:
+def _listener_fields(listener: Resource, rename: Rename) -> dict[str, Any]:
     """Return the expressions with which a trigger or subscription selects the job's events."""
     body = listener.body
     namespaces = KINDS[listener.kind].spec.model_construct(**body).reads(listener.namespace)
@@ -155,6 +159,6 @@ def _query_fields(query: Resource, rename: Rename) -> dict[str, Any]:
 _FIELDS_BY_KIND: Final[Mapping[str, Callable[[Resource, Rename], dict[str, Any]]]] = {
     "query": _query_fields,
     "report": _report_fields,
-    "subscription": _event_expressions,
+    "subscription": _listener_fields,
     "trigger": _trigger_fields,
 }

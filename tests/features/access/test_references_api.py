@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from app.features.notifications.rules import rules_of
@@ -71,13 +69,15 @@ async def test_members_that_an_earlier_release_left_behind_are_not_inherited(tea
 async def test_comments_move_with_their_job(teams):
     await teams.post("comments", {"about": "job/alpha/payroll", "text": "Careful."}, by="ann")
     await teams.post("rules", {"name": "r", "namespace": "alpha", "jobs": ["alpha/payroll"]})
-    moved = await teams.call("PUT", "jobs/alpha/payroll", PAYROLL | {"namespace": "beta"})
-    assert "the rule alpha/r names alpha/payroll, and no longer" in moved.headers[WARNINGS]
+    move = "PUT", "jobs/alpha/payroll", PAYROLL | {"namespace": "beta"}
+    assert "the rule alpha/r" in (await teams.call(*move)).json()["error"]["message"]
+    await teams.ok("DELETE", "rules/alpha/r")
+    await teams.ok(*move)
     listed = await teams.ok("GET", "comments?about=job/beta/payroll", by="dev")
     assert [comment["text"] for comment in listed["comments"]] == ["Careful."]
 
 
-async def test_a_move_warns_about_expressions_that_name_the_job(teams):
+async def test_a_move_is_refused_while_expressions_name_the_job(teams):
     identity = (await teams.ok("GET", "jobs/alpha/payroll"))["id"]
     await teams.post("jobs", PAYROLL | {"name": "next"})
     events = {"namespace": "alpha", "event_types": ["chronos.job.*"]}
@@ -92,22 +92,23 @@ async def test_a_move_warns_about_expressions_that_name_the_job(teams):
     feed = {"name": "feed", "namespace": "gamma", "namespaces": ["*"], "url": URL}
     await teams.post("subscriptions", events | feed | {"filter": "event.subject == 'payroll'"})
 
-    async def warned(fields, **caller):
+    async def readers(fields, **caller):
         path = f"jobs/{identity}?dry_run=true"
-        response = await teams.call("PUT", path, PAYROLL | fields, **caller)
-        warnings = json.loads(response.headers.get(WARNINGS, "[]"))
-        return {warning["message"].partition(" refers to ")[0] for warning in warnings}
+        error = (await teams.call("PUT", path, PAYROLL | fields, **caller)).json()["error"]
+        details = error["details"] if error else ()
+        return {problem["reason"].partition(" names ")[0] for problem in details}
 
-    assert await warned({"name": "pay"}) == set()  # they follow a rename
+    assert await readers({"name": "pay"}) == set()  # they follow a rename
     moved = {"name": "pay", "namespace": "beta"}
     triggers = {f"the trigger alpha/{name}" for name in ("chain", "steps", "by-id")}
-    assert await warned(moved) == {*triggers, "the subscription gamma/feed"}
+    assert await readers(moved) == {*triggers, "the subscription gamma/feed"}
+    assert await readers({"namespace": "beta"}) == triggers  # the subscription reads all
     await teams.set_role("ann", "admin")
     await teams.post(
         "subscriptions",
         events | feed | {"name": "start", "filter": "event.subject.startsWith('payroll')"},
     )
-    assert await warned({"name": "pay"}, by="ann") == {"a job or resource"}
+    assert await readers({"name": "pay"}, by="ann") == {"a job or resource"}
 
 
 @pytest.mark.parametrize(("plural", "document"), [("rules", RULE), ("rotas", ROTA)])

@@ -127,14 +127,61 @@ async def test_only_the_names_of_jobs_change_in_an_expression(pipeline, expressi
     assert (await pipeline.call("subscriptions/default/own"))["filter"] == listener["filter"]
 
 
-async def test_a_name_that_another_job_keeps_stays_in_an_expression(pipeline):
+async def test_a_name_that_another_job_keeps_must_be_edited_first(pipeline):
     await pipeline.add("load", "0 2 * * *")
     await pipeline.add("load", "0 2 * * *", namespace="web")
     listener = {"name": "ends", "url": TARGET, "event_types": ["chronos.job.*"]}
     listener |= {"namespaces": ["default", "web"], "filter": "event.data.job == 'load'"}
     await pipeline.call("subscriptions", listener)
-    assert "may no longer match" in await pipeline.edit("load", name="fetch")
-    assert (await pipeline.call("subscriptions/default/ends"))["filter"] == listener["filter"]
+    refusal = await refused_edit(pipeline, "load", name="fetch")
+    assert "the subscription default/ends" in refusal
+    both = {"filter": "event.data.job in ['load', 'fetch']"}
+    await pipeline.call("subscriptions/default/ends", both, method="PATCH")
+    await pipeline.edit("load", name="fetch")
+    assert (await pipeline.call("subscriptions/default/ends"))["filter"] == both["filter"]
+
+
+async def refused_edit(pipeline, job, **patch):
+    return str(await pipeline.call(f"jobs/default/{job}", patch, method="PATCH", status=400))
+
+
+async def test_a_move_waits_for_the_readers_of_its_files(pipeline):
+    await pipeline.add("extract", "0 2 * * *")
+
+    async def write_readers(name):
+        query = {"kind": "query", "name": "rows", "sql": f"FROM run_file('{name}', 'a.csv')"}
+        parts = [{"file": {"job": name, "name": "a.csv"}}]
+        report = {"kind": "report", "name": "daily", "queries": parts}
+        await pipeline.call("apply", {"documents": [query, report]})
+
+    await write_readers("extract")
+    refusal = await refused_edit(pipeline, "extract", namespace="web")
+    assert "the query default/rows" in refusal
+    assert "the report default/daily" in refusal
+    await write_readers("web/extract")
+    await pipeline.edit("extract", namespace="web")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        'cat "$CHRONOS_UPSTREAM/NAME/a" "$CHRONOS_UPSTREAM/extract-2/a"',
+        "ls ${CHRONOS_UPSTREAM}/NAME",
+        'for file in "$CHRONOS_UPSTREAM"/NAME/*; do cat "$file"; done',
+    ],
+)
+async def test_a_command_still_finds_the_files_of_its_dependency(pipeline, line):
+    def load(dependency, folder):
+        command = line.replace("NAME", folder)
+        return {"jobs": [{"name": "load", "command": command, "dependencies": [dependency]}]}
+
+    await pipeline.add("extract", "0 2 * * *")
+    await pipeline.call("jobs/apply", load("extract", "extract"))
+    assert await pipeline.edit("extract", name="fetch") == ""
+    stored = pipeline.view.job("default/load").spec.target.options["run"]
+    assert stored == line.replace("NAME", "fetch")
+    refusal = await pipeline.call("jobs/apply", load("fetch", "extract"), status=400)
+    assert "$CHRONOS_UPSTREAM/extract" in str(refusal)
 
 
 async def test_a_triggers_file_cannot_bring_back_a_former_name(pipeline):
@@ -181,3 +228,13 @@ async def test_an_unedited_file_cannot_undo_a_rename(pipeline, kind, prefix):
         assert "default/extract, which has been renamed" in str(refusal)
     await pipeline.call("apply", naming(kind, f"{prefix}fetch"))
     await pipeline.call("apply", naming(kind, f"{prefix}not-created-yet"))
+
+
+async def test_a_rename_is_recorded_apart_from_the_comment(pipeline):
+    await pipeline.add("extract", "@manually")
+    await pipeline.call("apply", naming("query", "extract"))
+    await pipeline.edit("extract", name="fetch")
+    assert pipeline.api_node.history.wait_for(pipeline.view.applied_index, 10)
+    with pipeline.api_node.history.cursor() as db:
+        db.execute("UPDATE resource_versions SET comment = 'in other words'")
+    await pipeline.call("apply", naming("query", "extract"), status=400)
