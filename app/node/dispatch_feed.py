@@ -100,7 +100,7 @@ class DispatchFeed:
         self._worker.submit(requests)
 
     def _request(self, execution: Execution, job: Job) -> Request:
-        if execution.change is None and job.spec.target is None:
+        if execution.change is None and job.spec.target is None and not job.spec.sealed:
             request = Request(execution=execution, job=job)
         else:
             request = request_to_send(self._view, execution, job)

@@ -413,7 +413,8 @@ class Node:
 
     def _encrypted_values(self) -> list[str]:
         view = self._replication.view
-        return [text for item in view.resources() for text in ciphertexts_of(item).values()]
+        texts = [text for item in view.resources() for text in ciphertexts_of(item).values()]
+        return texts + view.job_ciphertexts()
 
     # ---- called in other threads -------------------------------------------------------------
 

@@ -40,6 +40,7 @@ from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
 from engine.state.messages import Committed
 from engine.state.messages.cluster import NodeRegistered
+from engine.state.messages.encryption import StoredJobsSealed
 from engine.state.view.cluster import Roster
 
 COMPACTION_BYTES: Final = 64 << 20
@@ -200,9 +201,13 @@ class Replication:
         levels = {node.raft_address: node.level for node in self.view.members()}
         return LoggedLevels(self.view.is_migrated, levels)
 
-    def _snapshot_after_migration(self, _committed: Committed) -> None:
-        """Compact the entries of older releases, so that no restart or new peer replays them."""
-        if self._has_older_state and self.view.is_migrated:
+    def _snapshot_after_migration(self, committed: Committed) -> None:
+        """Compact the entries of older releases, so that no restart or new peer replays them.
+
+        They also have the credentials of jobs in plain text.
+        """
+        is_migrated_now = self._has_older_state and self.view.is_migrated
+        if is_migrated_now or StoredJobsSealed in committed.event_types:
             self.raft.force_snapshot()
         self._has_older_state = not self.view.is_migrated
 

@@ -15,6 +15,7 @@ from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
 from engine.model.credentials.recognition import generated_words, is_ordinary_name
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.sealed_jobs import spec_to_send
 from engine.model.credentials.token_fields import token_fields
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
@@ -56,6 +57,9 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
     if change and change.sealed:
         change, texts = opened_change(change, view.sealer(job.id))
     job = view.as_upgraded(job_with_change(job, change))
+    if job.spec.sealed:
+        spec, credentials = spec_to_send(job.spec, view.cipher)
+        job, texts = structs.replace(job, spec=spec), [*credentials, *texts]
     # An adopted or stored command may have passwords, which it can print, as with `set -x`.
     passwords = sensitive_texts(commands_of(job.spec.target).values())
     sensitive = (*passwords, *texts)[:SEARCHED_MAX]

@@ -41,6 +41,7 @@ from engine.guard.caller import Caller, access_of
 from engine.guard.command_edits import runs_commands
 from engine.guard.need import Need
 from engine.guard.review import Review, review_of_write, with_review
+from engine.model.credentials.sealed_jobs import with_stored_seals
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.code import Code
 from engine.model.jobs.defaults import Defaults
@@ -243,7 +244,8 @@ class Jobs:
             Refused: the job does not exist, the name is already in use, `if_version` is stale, or a
                 policy denies the change.
         """
-        job = known_job(self._view, ref)
+        stored = known_job(self._view, ref)
+        job = self._view.opened(stored)
         check_rename_has_effect(self._view, job, document)
         if refers_to_template(document):
             document, secrets = await asyncio.to_thread(self.fill_template, document, job, actor)
@@ -271,8 +273,9 @@ class Jobs:
             spec = self._with_secrets(spec, secrets)
         self._check_key(spec, job.id)
         self._fires.next(spec, job.id)  # raises if the calendar is invalid
+        sealed = with_stored_seals(spec, stored.spec, self._view.cipher)
         if (spec, enabled) != (job.spec, job.enabled) and not self._was_accepted(request_id):
-            proposed = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
+            proposed = UpdateJob(id=job.id, spec=sealed, enabled=enabled, next_us=None)
             self._proposer.check(proposed, actor)
             check_edit(self._view, job, spec, actor, enabled=enabled)
             if enabled and spec.schedule != job.spec.schedule and not (shared or is_restored):
@@ -293,6 +296,7 @@ class Jobs:
         holders = None
         if job.secret_holders or self._records_holders(job.spec) or self._records_holders(spec):
             holders = self._secret_holders(actor, job, document, secrets)
+        job, spec = stored, sealed  # from here on, they are compared with the state
 
         def edit() -> UpdateJob:
             # This is called again after a conflict, so it must read the job anew.
@@ -494,12 +498,14 @@ class Jobs:
         """
         news, problems, unsaved = dict[int, NewJob](), dict[int, list[Problem]](), dict[str, Job]()
         has_followers = any(map(lacks_own_schedule, documents))
+        deleted = restores.kept if restores else None
+        kept = deleted and self._view.opened(deleted)
         for position in creation_order(documents) if has_followers else range(len(documents)):
             document, secrets = documents[position], None
             try:
                 if refers_to_template(document):
                     document, secrets = self.fill_template(document, None, actor)
-                spec, enabled = self._parser.parse(document, restores.kept if restores else None)
+                spec, enabled = self._parser.parse(document, kept)
                 spec = self._with_secrets(spec, secrets)
                 check_not_renamed(self._view, document)
                 spec = resolved_follower(self._view, spec, document, unsaved=unsaved)
@@ -508,9 +514,8 @@ class Jobs:
                     spec = structs.replace(spec, written=identity.written)
                 else:
                     spec = scoped_job(self._view, spec, None, actor, document)
-                    check_ignored_fields(document, spec, restores.kept if restores else None)
+                    check_ignored_fields(document, spec, kept)
                     check_request(spec)
-                    kept = restores.kept if restores else None
                     check_command_passwords(spec, kept)
                     check_visible_secrets(spec, kept)
                     check_step_guarantees(self._view, spec, kept, unsaved)
@@ -520,6 +525,8 @@ class Jobs:
                         restores.id if restores else job_id(request_id, position), 1
                     )
                     spec = self._with_written_fields(spec, document)
+                if deleted:
+                    spec = with_stored_seals(spec, deleted.spec, self._view.cipher)
                 self._check_key(spec)
                 ping_key = self._ping_key(spec, None, identity if shared else None)
                 review = self._review(actor, None, spec, identity if shared else None)

@@ -14,6 +14,7 @@ from app.writes.destinations import check_destinations
 from app.writes.level import check_level
 from app.writes.references import for_caller
 from app.writes.refused import Refused, forbidden, own_change, refused, suspended
+from app.writes.sealing import with_sealed_credentials
 from app.writes.shared_jobs import check_placements
 from engine.core.ids import sent_under, sub_request_id
 from engine.core.memory_budget import BUDGET
@@ -82,6 +83,7 @@ class Proposer:
         await check_level(self._store.view, command)
         if self._make_key is not None and _gives_tokens(command):
             await self._make_key()
+        command = await with_sealed_credentials(self._store.view, command)
         result = await self._store.propose(command, actor=actor, request_id=request_id)
         if isinstance(result, Rejected) and is_in_use_rejection(result):
             return await asyncio.to_thread(for_caller, self._store.view, command, actor, result)

@@ -26,6 +26,8 @@ _HARMLESS_JOB_FIELDS: Final = frozenset(
         *("concurrency", "semaphores", "on_full"),
         # What a template was filled in with has an effect only through the target.
         "template_secrets",
+        # Another credential has another placeholder in the target.
+        "sealed",
         # Only an old log can have this, and no document can add to it.
         "compatibility",
         # How it is shown.

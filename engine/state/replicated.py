@@ -23,16 +23,24 @@ class ReplicationView:
     Args:
         state: returns the current state.
         lock: the lock that is held while the state is modified.
+        opened: returns a job with its credentials decrypted, since each region has its own key.
     """
 
-    def __init__(self, state: Callable[[], State], lock: AbstractContextManager[object]):
+    def __init__(
+        self,
+        state: Callable[[], State],
+        lock: AbstractContextManager[object],
+        opened: Callable[[Job], Job] = lambda job: job,
+    ):
         self._state = state
         self._lock = lock
+        self._opened = opened
 
     def document(self, key: str) -> ReplicatedDocument | None:
         """Return the job, calendar or resource with a key such as `job/default/backup`."""
         with self._lock:
-            return document_by_key(self._state(), key)
+            document = document_by_key(self._state(), key)
+        return self._opened(document) if isinstance(document, Job) else document
 
     def replica(self, key: str) -> Replica | None:
         """Return the replication record of the document with this key, if there is one."""

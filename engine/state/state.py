@@ -166,6 +166,7 @@ class State:
         timezone: the zone of new jobs, which a new cluster takes from its first machine.
         unredacted_until_us: the runs that started until then may show the passwords of their
             commands; 0 once they are redacted.
+        has_unsealed_jobs: whether the jobs of earlier releases may have credentials in plain text.
         held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
     """
 
@@ -248,6 +249,7 @@ class State:
     folders: dict[JobId, JobFolder] = field(default_factory=dict)
     upgrade_notices: dict[JobId, UpgradeNotice] = field(default_factory=dict)
     unredacted_until_us: Instant = 0
+    has_unsealed_jobs: bool = False
     has_explicit_defaults: bool = False
     former_defaults_until_us: Instant = 0
     timezone: str = "UTC"
@@ -275,6 +277,10 @@ class State:
         """
         is_believed = self.now - self.leapt_us >= TIME_TRUSTED_AFTER_US
         return self.now - age_us if is_believed else 0
+
+    def live_versions(self) -> list[Job]:
+        """Return all jobs, and their former versions that runs or canaries still use."""
+        return [*self.jobs.values(), *(job for jobs in self.former.values() for job in jobs)]
 
     def dispatched_version(self, execution: Execution) -> Job:
         """Return the job version that dispatched a run's latest attempt.

@@ -78,7 +78,7 @@ class EarlierPasswordRedactor:
         for job_id, text in fetch_all(node.history, "SELECT job_id, text FROM former_passwords"):
             texts_by_job[job_id].add(text)
         for job in node.view.jobs():  # it may have been saved during a rolling upgrade
-            if texts := sensitive_texts(commands_of(job.spec.target).values()):
+            if texts := sensitive_texts(commands_of(node.view.opened(job).spec.target).values()):
                 texts_by_job[job.id].update(texts)
         groups = defaultdict[frozenset[str], list[JobId]](list)
         for job_id, own_texts in texts_by_job.items():

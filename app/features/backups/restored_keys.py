@@ -40,11 +40,8 @@ class KeySources:
             ChronosError: the recovery key is wrong, or secrets would be lost without consent.
         """
         keys = json.loads(self.key_file.read_bytes()) if self.key_file.exists() else {}
-        needed = {
-            text.partition(".")[0]
-            for resource in view.resources()
-            for text in ciphertexts_of(resource).values()
-        }
+        texts = [text for item in view.resources() for text in ciphertexts_of(item).values()]
+        needed = {text.partition(".")[0] for text in (*texts, *view.job_ciphertexts())}
         recovery_key = self.recovery_key
         if sealed and needed - keys.keys() and not (recovery_key or self.may_lack_keys):
             recovery_key = self.ask()

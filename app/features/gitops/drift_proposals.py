@@ -132,7 +132,11 @@ class DriftProposer:
         The result is empty if none of the values can be written.
         """
         live = {key: live_resource(self._view, key) for key in lost}
-        by_location = {location_of(record.digest): live[key] for key, record in lost.items()}
+        # A file is compared with its job as written. Only `***` is ever written into one.
+        opened = {key: self._view.opened(job) for key, job in live.items() if isinstance(job, Job)}
+        by_location = {
+            location_of(record.digest): opened.get(key, live[key]) for key, record in lost.items()
+        }
         refused = await asyncio.to_thread(
             push_cluster_changes,
             self._fetcher.folder,

@@ -343,7 +343,7 @@ def _existing_jobs(services: Services, namespace: str, key: str) -> list[Any]:
     done = services.gate.proposer.earlier_result(key)
     created_ids = set(done.value) if done and isinstance(done.value, list | tuple) else set()
     return [
-        job
+        services.view.opened(job)
         for job in services.view.jobs()
         if job.namespace == namespace and job.id not in created_ids
     ]

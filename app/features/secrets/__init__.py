@@ -1,6 +1,6 @@
 """Secrets, and the external vaults that can hold them."""
 
-from app.feature import Command, Feature, Routes
+from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
     routes=(
@@ -12,4 +12,12 @@ FEATURE = Feature(
         Command("config vault", "vaults_cli:app"),
     ),
     pages=("secrets",),
+    services=(
+        Service(
+            "stored-credentials",
+            "stored_jobs:StoredJobSealer",
+            when=lambda node: node.view.has_unsealed_jobs,
+            may_return=True,
+        ),
+    ),
 )

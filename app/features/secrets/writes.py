@@ -10,7 +10,9 @@ from typing import Final
 from msgspec import structs
 
 from app.features.secrets.schemas import MovedSecret
+from app.node.keyring import MISSING_KEY_HINT
 from app.writes.gate import Gate
+from engine.core.errors import NotReady
 from engine.core.ids import sub_request_id
 from engine.model.credentials.references import replace_spec_secrets
 from engine.model.jobs.job import Job
@@ -42,7 +44,9 @@ class SecretExtractor:
             NotReady: too few nodes have received the encryption key for secrets.
         """
         names = _SecretNamer(self._view)
-        for job in jobs:
+        for job in map(self._view.opened, jobs):
+            if job.spec.sealed:  # its placeholders would become the secrets
+                raise NotReady(f"this node lacks the key for {job.name}: {MISSING_KEY_HINT}")
             spec = replace_spec_secrets(job.spec, partial(names.name_of, job))
             if dry_run or spec is job.spec:
                 continue

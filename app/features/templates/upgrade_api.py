@@ -82,7 +82,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
     first be given in `values`.
     """
     services = services_of(request)
-    job = find_job(services, ref)
+    job = services.view.opened(find_job(services, ref))
     body = await read_object(request)
     reject_unknown_fields(body, _UPGRADE_KEYS)
     dry_run, values, resolve = (

@@ -46,4 +46,5 @@ def _template_form(node: NodeContext, job: Job) -> Document | None:
     from app.features.templates.marketplace import by_name, catalogue
     from app.features.templates.template_form import template_form
 
-    return template_form(by_name(catalogue(node.view.templates())), job, node.gate.jobs.defaults)
+    index = by_name(catalogue(node.view.templates()))
+    return template_form(index, node.view.opened(job), node.gate.jobs.defaults)

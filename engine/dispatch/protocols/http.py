@@ -88,7 +88,8 @@ class HttpDispatcher:
         if webhook.connection:  # its URL and certificates are only resolved at send time
             return
         try:
-            target = target_of(webhook.url) if job.spec.secrets else prepare_once(job).target
+            is_unresolved = job.spec.secrets or job.spec.sealed
+            target = target_of(webhook.url) if is_unresolved else prepare_once(job).target
         except ValueError:
             return  # `begin` reports the error
         if webhook.url.startswith("https:"):

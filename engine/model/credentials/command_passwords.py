@@ -179,10 +179,11 @@ def _is_literal(password: Password, command: str) -> bool:
 def hide_passwords(command: str) -> str:
     """Return a command with `***` in place of each password."""
     passwords = passwords_in_command(command)
-    return _written_into(command, [each._replace(value=HIDDEN) for each in passwords])
+    return written_into(command, [each._replace(value=HIDDEN) for each in passwords])
 
 
-def _written_into(command: str, passwords: list[Password]) -> str:
+def written_into(command: str, passwords: list[Password]) -> str:
+    """Return a command with the value of each password in its position."""
     parts, position = [], 0
     for password in sorted(passwords):
         parts += [command[position : password.start], password.value]
@@ -209,7 +210,7 @@ def restore_passwords(command: str, stored: str) -> str:
         if len(values) == len(passwords):  # otherwise one of several was added or removed
             pairs = zip(passwords, values, strict=True)
             restored += [old._replace(value=new) for old, new in pairs if old.value == HIDDEN]
-    return _written_into(command, restored)
+    return written_into(command, restored)
 
 
 def _grouped(command: str) -> defaultdict[str, list[Password]]:

@@ -11,7 +11,7 @@ from engine.timing.periods import PastDating
 CANARY_FIELDS: Final = frozenset(
     {
         *("webhook", "report", "target", "code", "steps", "secrets", "written", "description"),
-        *("template_secrets", "fresh"),
+        *("template_secrets", "sealed", "fresh"),
         *("retry_policy", "timeout_us", "guarantee", "has_escapes"),
         *("separate_streams", "keep_log", "compatibility", "set_by_upgrade"),
     }

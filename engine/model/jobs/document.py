@@ -182,7 +182,7 @@ def _converted(
 
 def _as_edit(spec: JobSpec, job: JobDocument, stored: JobSpec) -> JobSpec:
     """Return a spec with what it keeps from the one that it replaces."""
-    spec = structs.replace(spec, schedule_seed=stored.schedule_seed)
+    spec = structs.replace(spec, schedule_seed=stored.schedule_seed, sealed=stored.sealed)
     if spec.code and stored.code and spec.code.digest == stored.code.digest:
         spec = structs.replace(spec, code=stored.code)  # a new commit with the same files
     if stored.template_secrets is not None and _is_filled_alike(spec, stored):

@@ -92,6 +92,7 @@ _SPEC: Final = _StructInterner(
         "inputs",
         "schedule_inputs",
         "template_secrets",
+        "sealed",
     },
 )
 _WEBHOOK: Final = _StructInterner(Webhook, {"url"})

@@ -282,6 +282,8 @@ class JobSpec(Value, frozen=True, kw_only=True):
         fresh: whether each attempt starts with nothing but the code, and passes nothing on.
         template_secrets: the values of the job's template that its tags must not show, by
             variable. None if the request is not known to be filled in with them.
+        sealed: the ciphertexts of the job's credentials, by the placeholder that stands for each;
+            see `engine.model.credentials.sealed_jobs`.
         compatibility: read only by `engine.state.migrations`, and empty from log level 8 on.
         set_by_upgrade: the fields that still have the value that an upgrade wrote.
     """
@@ -339,6 +341,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     code: Code | None = None
     fresh: bool = False
     template_secrets: dict[str, str] | None = None
+    sealed: dict[str, str] = field(default_factory=dict)
     compatibility: tuple[str, ...] = ()
     set_by_upgrade: tuple[str, ...] = ()
 

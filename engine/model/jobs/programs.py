@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from engine.model.credentials.command_passwords import passwords_in_command, written_into
+
 _WORD: Final = re.compile(r"[^\s;&|(){}<>\"'\[\]]+")
 _VALUE: Final = re.compile(r"^[^/]*[=@]|^[^/]*:(?!//)")
 _HOST: Final = re.compile(r"https?://(?:[^/@]*@)?([A-Za-z0-9.-]+)")
@@ -22,9 +24,10 @@ def program_of(command: str) -> str:
     >>> program_of("wget -q https://example.org/cron/S3CRET")
     'example.org'
     """
+    blanks = [password._replace(value="") for password in passwords_in_command(command)]
     words = [
         word
-        for word in _WORD.findall(command)
+        for word in _WORD.findall(written_into(command, blanks))
         if not _VALUE.search(word) and not word.startswith("-")
     ]
     hosts = [match[1] for word in words if (match := _HOST.match(word))]

@@ -36,6 +36,9 @@ def parse_change(document: Any, job: Job) -> Change:
     Raises:
         InvalidDocument: one problem for each error, with a field path that starts with `change`.
     """
+    if any(placeholder in str(document) for placeholder in job.spec.sealed):
+        # Unlike `***`, it would take the credential to any server.
+        raise InvalidDocument([Problem("change", "has an encrypted credential", "write ***")])
     change = _read_change(document, job)
     stored = {*malformed_references(job.spec)}
     problems = [

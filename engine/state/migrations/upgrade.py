@@ -38,6 +38,8 @@ def migrate(state: State, rules: Rules, replaced_level: int) -> None:
         convert_pushes(state)
         add_crontab_origins(state)
         state.unredacted_until_us = state.now if state.jobs else 0
+    if rules.seals_job_credentials and not state.rules.seals_job_credentials:
+        state.has_unsealed_jobs = bool(state.jobs)  # only the leader can encrypt them
     if rules.has_one_table_of_defaults and not state.has_explicit_defaults:
         write_former_defaults(state)
     if rules.holds_back_built_in_alerts and not state.rules.holds_back_built_in_alerts:

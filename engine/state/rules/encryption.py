@@ -1,4 +1,4 @@
-"""State machine rules for rotating the encryption key."""
+"""State machine rules for rotating the encryption key, and for encrypting stored jobs."""
 
 from __future__ import annotations
 
@@ -7,13 +7,18 @@ from hashlib import sha256
 from msgspec import structs
 
 from engine.guard.directory import PASSWORD
+from engine.model.jobs.job import Job
 from engine.model.resource import Resource
 from engine.state.messages import Accepted
 from engine.state.messages.encryption import (
     EncryptionKeyRotated,
+    JobsReencrypted,
     ReencryptValues,
     ResourceReencrypted,
     RotateEncryptionKey,
+    SealedVersion,
+    SealStoredJobs,
+    StoredJobsSealed,
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
@@ -49,7 +54,48 @@ def reencrypt(state: State, command: ReencryptValues, context: Context) -> Decis
             yield ResourceReencrypted(
                 resource=structs.replace(resource, sealed=sealed, own=resource.own | after)
             )
+    versions = []
+    for job in state.live_versions():
+        if job.spec.sealed:
+            renewed = {
+                name: command.values.get(ciphertext_digest(text), text)
+                for name, text in job.spec.sealed.items()
+            }
+            if renewed != job.spec.sealed:
+                spec = structs.replace(job.spec, sealed=renewed)
+                versions.append(SealedVersion(id=job.id, version=job.version, spec=spec))
+    if versions:
+        yield JobsReencrypted(versions=tuple(versions))
     return Accepted()
+
+
+@decides(SealStoredJobs)
+def seal_stored_jobs(state: State, command: SealStoredJobs, context: Context) -> Decision:
+    if command.versions:
+        yield JobsReencrypted(versions=command.versions)
+    if command.is_last:
+        yield StoredJobsSealed()
+    return Accepted()
+
+
+@evolves(JobsReencrypted)
+def jobs_reencrypted(state: State, event: JobsReencrypted) -> None:
+    """Replace those of the versions that are still stored, so that no edit is undone."""
+    specs = {(each.id, each.version): each.spec for each in event.versions}
+
+    def replaced(job: Job) -> Job:
+        return structs.replace(job, spec=specs.get((job.id, job.version), job.spec))
+
+    for job_id, _ in specs:
+        if job_id in state.jobs:
+            state.jobs[job_id] = replaced(state.jobs[job_id])
+        if job_id in state.former:
+            state.former[job_id] = tuple(map(replaced, state.former[job_id]))
+
+
+@evolves(StoredJobsSealed)
+def stored_jobs_sealed(state: State, event: StoredJobsSealed) -> None:
+    state.has_unsealed_jobs = False
 
 
 @evolves(EncryptionKeyRotated)

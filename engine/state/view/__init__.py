@@ -42,11 +42,12 @@ class View(
         self._resource_changes = 0
         self._closures = {}
         self._sensitive_paths = {}
+        self._job_ciphertexts = -1, []
         self.cipher = None
         self._suspensions = -1, {}
         book = PolicyCache(self.resources, lambda: self.resource_changes)
         self._policies = RunPolicies(book, suspensions=self.suspensions, find_job=self.job)
-        self.replicated = ReplicationView(lambda: self._state, lock)
+        self.replicated = ReplicationView(lambda: self._state, lock, self.opened)
         self.locator = JobLocator(
             self.resources,
             lambda: self.resource_changes,

@@ -1,8 +1,10 @@
-"""Queries for the sensitive values of runs."""
+"""Queries for the sensitive values of runs, and for the credentials of jobs."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
+
+from msgspec import structs
 
 from engine.core.ids import JobId
 from engine.model.jobs.job import Job
@@ -19,10 +21,37 @@ class RunValueView(JobView, ClusterView):
 
     cipher: Cipher | None
     _sensitive_paths: dict[tuple[JobId, int], frozenset[Path]]
+    _job_ciphertexts: tuple[int, list[str]]
 
     def sealer(self, job_id: JobId) -> Sealer:
         """Return what encrypts and decrypts the values of a job's runs."""
         return Sealer(self.cipher, job_id, self.cipher is not None)
+
+    def opened(self, job: Job) -> Job:
+        """Return a job with its credentials as written, to compare or edit it. Never show it."""
+        if not job.spec.sealed:
+            return job
+        from engine.model.credentials.sealed_jobs import opened_spec  # few jobs have any
+
+        return structs.replace(job, spec=opened_spec(job.spec, self.cipher))
+
+    @property
+    def has_unsealed_jobs(self) -> bool:
+        """Whether the jobs of an earlier release may still have credentials in plain text."""
+        return self._state.has_unsealed_jobs
+
+    def live_versions(self) -> list[Job]:
+        """Return all jobs, and their former versions that runs or canaries still use."""
+        with self._lock:
+            return self._state.live_versions()
+
+    def job_ciphertexts(self) -> list[str]:
+        """Return the encrypted credentials of all jobs."""
+        changes = self._job_changes
+        if self._job_ciphertexts[0] != changes:
+            texts = [text for job in self.live_versions() for text in job.spec.sealed.values()]
+            self._job_ciphertexts = changes, [*dict.fromkeys(texts)]
+        return self._job_ciphertexts[1]
 
     def sensitive_paths(self, job: Job, callers: tuple[JobId, ...] = ()) -> frozenset[Path]:
         """Return the sensitive parts of a job's variables, given the jobs that it now runs."""

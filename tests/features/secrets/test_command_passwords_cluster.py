@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.kit.leaks import Secrets
 from tests.kit.projects import Project, nodes_with_commands
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -28,3 +29,4 @@ def test_a_traced_command_does_not_print_its_hidden_password(tmp_path):
             assert f"={password}" not in project.ctl("logs", weak["id"]).output
     assert "printenv" in log
     assert PASSWORD not in f"{run} {log}"
+    assert Secrets(PASSWORD).below(tmp_path / "n1") == {}

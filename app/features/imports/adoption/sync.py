@@ -342,7 +342,7 @@ class CrontabSync:
 
         A job that no user has disabled is enabled.
         """
-        status = self._adoption.status
+        status, job = self._adoption.status, self._view.opened(job)
         spec, _ = parse_job(document, job, defaults=self._gate.jobs.defaults)
         old, new = line_fields(job.spec), line_fields(spec)
         is_returning = job.id in self._disabled and not job.enabled
