@@ -19,7 +19,7 @@ from engine.state.rules.references import may_select
 from engine.state.view import View
 
 _PREFIXES: Final = ("", "{}/", "/jobs/{}/")
-"""What can precede a job's name in a text, given its namespace."""
+"""The prefixes of a job's name in a text, to be filled with its namespace."""
 
 
 def check_readers(

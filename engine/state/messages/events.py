@@ -48,7 +48,7 @@ class LeftEvent(NamedTuple):
 
 
 class EventProblem(StrEnum):
-    """What kept a trigger from deciding whether to accept an event."""
+    """The reason why a trigger could not decide whether to accept an event."""
 
     ERROR = "error"
     MISSING_FIELD = "missing_field"
