@@ -156,6 +156,15 @@ def test_the_form_of_the_selected_step_edits_the_yaml(module_pages: Pages) -> No
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("chosen")
+def test_the_form_can_declare_that_a_step_undoes_nothing(module_pages: Pages) -> None:
+    at = module_pages.open(JOB, id=create(module_pages, "harmless")["id"], **EDITOR_PARAMS)
+    _labelled(at.text_input, "Undoes").set_value("[]").run()
+    _labelled(at.text_input, "Timeout").set_value("1h").run()
+    assert "undoes: [], timeout: 1h" in written(at)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("chosen")
 def test_every_type_of_step_has_a_form(module_pages: Pages) -> None:
     at = module_pages.open(PAGE)
     for kind in TYPES:
