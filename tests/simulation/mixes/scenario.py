@@ -197,7 +197,7 @@ class _Generator:
         if self._chance(0.35):
             nodes["undo"] = self._request(f"{name}.undo") | {"compensates": "a"}
         if self._chance(0.2):
-            nodes[CLEANUP] = self._request(f"{name}.{CLEANUP}")
+            nodes[CLEANUP] = self._request(f"{name}.{CLEANUP}") | {"undoes": []}
             edges.append(f"{steps[-1]} -> {CLEANUP}: complete")
         document = {"kind": "workflow", "name": name, "namespace": TEAM}
         document |= {"nodes": nodes, "edges": edges, "retry_policy": self._retries()}
