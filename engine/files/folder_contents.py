@@ -22,9 +22,10 @@ _DBT_CACHE: Final = re.compile(
 )
 _DATABASE_SUFFIXES: Final = (".db", ".ddb", ".duckdb", ".sqlite", ".sqlite3")
 _LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
+_LOCK_SUFFIXES: Final = (".lock", "-lock.json", "-lock.yaml", "-lock.yml")
 _REPLACEABLE_SUFFIXES: Final = (
     *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js"),
-    *(".lock", "-lock.json", "-lock.yaml", "-lock.yml"),
+    *_LOCK_SUFFIXES,
     *(".html", ".pdf", ".png", ".jpg", ".svg"),
 )
 
@@ -72,6 +73,19 @@ def is_log(path: str) -> bool:
     (True, False)
     """
     return _LOG.fullmatch(path) is not None
+
+
+def is_rotated_log(path: str) -> bool:
+    """Return whether a file is an older log, which a rotation has numbered or dated.
+
+    >>> is_rotated_log("etl.log.2"), is_rotated_log("etl.log.2027-01-31"), is_rotated_log("etl.log")
+    (True, True, False)
+    """
+    return is_log(path) and not path.lower().endswith((".log", ".out"))
+
+
+def is_lock(path: str) -> bool:
+    return path.lower().endswith(_LOCK_SUFFIXES)
 
 
 def is_replaceable(path: str) -> bool:

@@ -10,7 +10,7 @@ import hashlib
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from pathlib import Path
-from typing import IO, Final
+from typing import Final
 
 import msgspec
 from msgspec import structs
@@ -19,8 +19,9 @@ from engine.core.errors import CorruptData
 from engine.core.value import Value
 from engine.files.folder_contents import is_log
 from engine.files.names import name_problem
-from engine.files.store import CHUNK_BYTES, SaveContent, chunks_of
+from engine.files.store import CHUNK_BYTES, SaveContent
 from engine.model.jobs.code import DIGEST
+from engine.model.runs.working_folder import LogChange
 
 SMALL_BYTES: Final = 1 << 20
 PACK_BYTES: Final = 32 << 20
@@ -62,8 +63,8 @@ class Entry(Value, frozen=True, kw_only=True):
         target: what a link leads to.
         code_digest: the hash of the file that the job's code had at this path, if it had one.
         upstream: the name of the job that lends the file, if it is not the job's own.
-        is_appended: whether the attempt has only added to a log, which may be new.
-        added: the lines that the attempt has written to a log.
+        log_change: what the attempt has done to a log. A merged one counts as edited.
+        added: the part of a log that the attempt has written.
         moved_from: the log whose lines the attempt has moved here, as a rotation does.
         includes: the versions of the changes in a merged log. A change that removes lines has
             those of the log that its attempt found.
@@ -83,7 +84,7 @@ class Entry(Value, frozen=True, kw_only=True):
     target: str = ""
     code_digest: str = ""
     upstream: str = ""
-    is_appended: bool = False
+    log_change: LogChange = LogChange.EDITED
     added: tuple[Part, ...] = ()
     moved_from: str = ""
     includes: tuple[str, ...] = ()
@@ -141,7 +142,7 @@ def _has_valid_parts(entry: Entry) -> bool:
 
 def content_of(layer: Layer) -> set[str]:
     """Return the hashes of the files and packs to which a layer refers."""
-    return {part.content for entry in layer.values() for part in (*entry.parts, *entry.added)}
+    return {part.content for entry in layer.values() for part in entry.parts}
 
 
 def log_changes(layer: Layer) -> Layer:
@@ -164,21 +165,12 @@ class Packer:
         self._pack = bytearray()
         self._offsets: dict[str, int] = {}
 
-    def add_file(self, path: str, file: IO[bytes], size: int) -> tuple[int, str]:
-        """Store a file of any size. Return the size and hash, with which its entry is due next."""
-        file.seek(0)
-        if size >= SMALL_BYTES:
-            digest = self._save(chunks_of(file))
-            return file.tell(), digest
-        content = file.read(size)
-        self.add(path, content)
-        return len(content), hashlib.sha256(content).hexdigest()
-
     def add(self, path: str, content: bytes) -> None:
-        if len(self._pack) >= PACK_BYTES:
-            self.flush()
+        """Add the content of a file whose entry is in the layer."""
         self._offsets[path] = len(self._pack)
         self._pack += content
+        if len(self._pack) >= PACK_BYTES:
+            self.flush()
 
     def flush(self) -> None:
         if self._pack:

@@ -14,7 +14,7 @@ from msgspec import structs
 
 from engine.files.folder_layers import Entry, Kind, Layer, decode_layer, log_changes
 from engine.files.log_merge import LogHistory, next_logs
-from engine.model.runs.working_folder import Commits
+from engine.model.runs.working_folder import Commits, LogChange
 
 
 async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) -> Layer:
@@ -44,7 +44,7 @@ def _merge(layers: Iterable[Layer]) -> Layer:
     for path in histories.keys() & entries.keys():
         includes = tuple(histories[path].versions)
         entries[path] = structs.replace(
-            entries[path], includes=includes, added=(), is_appended=False, moved_from=""
+            entries[path], includes=includes, added=(), log_change=LogChange.EDITED, moved_from=""
         )
     return entries
 

@@ -1,8 +1,8 @@
 """Joins the changes that attempts have made to the logs of a working folder.
 
-An attempt's new lines are always kept. It may also have removed lines, or moved them to another
-log. That takes effect unless an attempt that it did not see has done so too: the lines are then
-no longer where it found them, and its version would repeat them.
+An attempt's new lines are always kept, and it removes only the lines that it found. Of two that
+remove lines side by side, the state machine accepts both only if they are rotations. The second
+then adds just its new lines, because the others are no longer where it found them.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
 from engine.files.folder_layers import Entry, Kind, Layer, Part
+from engine.model.runs.working_folder import LogChange
 
 
 @dataclass(slots=True)
@@ -38,7 +39,7 @@ class LogHistory:
         """Return the log with the new lines of a change."""
         self.appends.append(change)
         result = current
-        if change.is_appended and _is_latest(current, change):
+        if not change.log_change.removes_lines and _is_latest(current, change):
             result = change
         elif change.added:
             result = _joined(current, change, (current.parts if current else ()) + change.added)
@@ -65,21 +66,21 @@ class LogHistory:
 
 def next_logs(entries: Layer, changes: Layer, histories: defaultdict[str, LogHistory]) -> Layer:
     """Return the logs that one attempt has changed, as they are with its changes."""
-    outdated = _outdated_rewrites(entries, changes, histories)
+    outdated = _outdated_rotations(entries, changes, histories)
     results: Layer = {}
     for path, change in changes.items():
         history, current = histories[path], entries.get(path)
-        if not change.is_appended and path not in outdated:
+        if change.log_change.removes_lines and path not in outdated:
             results[path] = history.after_rewrite(current, change)
         elif result := history.after_append(current, change):
             results[path] = result
     return results
 
 
-def _outdated_rewrites(
+def _outdated_rotations(
     entries: Layer, changes: Layer, histories: defaultdict[str, LogHistory]
 ) -> set[str]:
-    """Return the logs to which a rewrite only adds. A rotation is applied whole or not at all."""
+    """Return the logs of a rotation that another has preceded. None of them is renamed."""
     neighbors = defaultdict[str, list[str]](list)
     for path, change in changes.items():
         if change.moved_from:
@@ -88,7 +89,7 @@ def _outdated_rewrites(
     unvisited = [
         path
         for path, change in changes.items()
-        if not change.is_appended
+        if change.log_change is LogChange.ROTATED
         and not _is_latest(entries.get(path), change)
         and histories[path].is_missed_by(change)
     ]

@@ -6,14 +6,14 @@ in the entry that records its success, so a folder never has a part of a run.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Container, Iterator
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant
 from engine.core.value import Value
-from engine.model.runs.working_folder import Commits, FolderChanges
+from engine.model.runs.working_folder import Commits, FolderChanges, LogChange
 from engine.model.workflows.workflow import Graph
 
 FAILED_RUNS_MAX: Final = 3
@@ -23,6 +23,10 @@ SMALL_RUN_BYTES: Final = 64 << 20
 """Smaller changes are retained for more runs, so that a month's repair can reuse its steps."""
 DELETED_JOB_US: Final = 30 * DAY_US
 """How long a deleted job's folder is retained, so that restoring the job brings it back."""
+
+
+type Follows = Callable[[str, Instant], bool]
+"""Whether an attempt started with the changes that some step had made by some time."""
 
 
 class AttemptLayer(Value, frozen=True, kw_only=True):
@@ -52,6 +56,7 @@ class RunFolder:
         replaced: the fingerprints that its successful steps have replaced.
         creators: the latest successful attempt that has created each new file, by fingerprint.
         taken: the fingerprints that other runs have committed since it began.
+        taken_logs: the same for logs, each with the highest of its changes.
         overtaken: once it has failed, its steps with a file that another run has changed too.
         builds_on_success: whether it reuses steps whose changes are already part of its base.
     """
@@ -62,6 +67,7 @@ class RunFolder:
     replaced: dict[int, None] = field(default_factory=dict)
     creators: dict[int, Creator] = field(default_factory=dict)
     taken: dict[int, None] = field(default_factory=dict)
+    taken_logs: dict[int, LogChange] = field(default_factory=dict)
     overtaken: dict[str, None] = field(default_factory=dict)
     builds_on_success: bool = False
 
@@ -69,11 +75,22 @@ class RunFolder:
     def size_bytes(self) -> int:
         return sum(layer.changes.size_bytes for layers in self.layers.values() for layer in layers)
 
-    def note_commit(self, fingerprints: Mapping[int, None]) -> None:
+    def note_overlap(self, changes: FolderChanges) -> None:
+        """Note what another run has committed while this one is open."""
+        self.taken |= dict.fromkeys(changes.fingerprints)
+        for key, change in changes.logs.items():
+            self.taken_logs[key] = max(change, self.taken_logs.get(key, change))
+
+    def taken_name(self, changes: FolderChanges) -> str:
+        """Return a file whose change would undo that of another run, or ""."""
+        clashes = {key for key in changes.fingerprints if key in self.taken}
+        return changes.first_name_among(clashes.union(changes.clashing_logs(self.taken_logs)))
+
+    def note_commit(self, fingerprints: Container[int]) -> None:
         """Note the steps of this failed run that cannot be reused after another run's changes."""
         for step in self.layers:
-            own = (key for layer in self.successes([step]) for key in layer.changes.fingerprints)
-            if any(key in fingerprints for key in own):
+            own = (layer.changes.dependent_fingerprints for layer in self.successes([step]))
+            if any(key in fingerprints for keys in own for key in keys):
                 self.overtaken[step] = None
 
     def add(self, step: str, layer: AttemptLayer) -> None:
@@ -83,16 +100,18 @@ class RunFolder:
             for key, twin_key in layer.changes.created.items() if step else ():
                 self.creators[key] = Creator(step, layer.ended_us, twin_key)
 
-    def clash_of(self, changes: FolderChanges, follows: Callable[[Creator], bool]) -> str:
+    def clash_of(self, changes: FolderChanges, follows: Follows) -> str:
         """Return the error for a step's changes if they clash with another step's, or else ""."""
         clashes = {key for key in changes.replaced if key in self.replaced}
         for key, twin_key in changes.created.items():
             creator = self.creators.get(key)
             # A step may create a file again that an earlier one created, and another has deleted.
-            if creator is None or follows(creator):
+            if creator is None or follows(creator.step, creator.ended_us):
                 continue
             if not twin_key or twin_key != creator.twin_key:
                 clashes.add(key)
+        if any(change.removes_lines for change in changes.logs.values()):
+            clashes.update(self._clashing_logs(changes, follows))
         if name := changes.first_name_among(clashes):
             return (
                 f"a parallel step changed {name} in the working folder too; order the steps, set "
@@ -100,6 +119,13 @@ class RunFolder:
                 "delete it at the step's end, or set fresh: true"
             )
         return ""
+
+    def _clashing_logs(self, changes: FolderChanges, follows: Follows) -> Iterator[int]:
+        for step in self.layers:
+            for layer in self.successes([step]):
+                keys = [*changes.clashing_logs(layer.changes.logs)]
+                if keys and not follows(step, layer.ended_us):
+                    yield from keys
 
     def successes(self, steps: Collection[str] | None = None) -> Iterator[AttemptLayer]:
         """Yield the layers of the successful attempts of some steps, or of all."""
@@ -122,7 +148,7 @@ class JobFolder:
     Attributes:
         version: counts the changes of its files.
         last_run: the run that made the latest of those.
-        writers: the steps that have ever changed it.
+        writers: the steps that have ever changed it, other than by appending to an unread log.
         open: by run. One that is not here has changed nothing, and works on `commits`.
         failed: the latest runs that did not succeed, oldest first.
         deleted_us: when its job was last deleted.
@@ -142,6 +168,14 @@ class JobFolder:
             self.open[run] = RunFolder(self.commits, self.version)
         return self.open[run]
 
+    def settled_commits(self) -> Commits:
+        """Return the commits that every open run works on.
+
+        The later ones must stay apart, because an open run's logs are joined with each of them.
+        """
+        oldest = min((run.version for run in self.open.values()), default=self.version)
+        return self.commits[: max(0, len(self.commits) - (self.version - oldest))]
+
     def outdated_steps(self, run: ExecutionId) -> Collection[str]:
         """Return the steps of an ended run that must not be reused.
 
@@ -156,8 +190,8 @@ class JobFolder:
 
     def retain(self, run_id: ExecutionId, run: RunFolder) -> None:
         """Keep the changes of a failed run, and drop those of old ones."""
-        run.note_commit(run.taken)
-        run.replaced, run.creators, run.taken = {}, {}, {}
+        run.note_commit({*run.taken, *run.taken_logs})
+        run.replaced, run.creators, run.taken, run.taken_logs = {}, {}, {}, {}
         self.failed.pop(run_id, None)
         self.failed[run_id] = run
         for age, (key, failed) in enumerate(reversed([*self.failed.items()]), 1):

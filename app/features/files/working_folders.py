@@ -87,7 +87,7 @@ class WorkingFolders:
 
     async def merged_commits(self, job_id: JobId) -> MergedCommits | None:
         """Store a job's commits as one layer, so that their number does not grow with its runs."""
-        commits = self._node.view.folder_commits(job_id)
+        commits = self._node.view.settled_folder_commits(job_id)
         if sum(map(len, commits)) <= 1:
             return None
         with suppress(OSError):  # on a full disk, the layers stay as they are

@@ -156,7 +156,7 @@ class JobTrial:
             raise CommandFailed
         if graph and result.changes:
             earlier = graph.seen_by(step)
-            if error := self._changes.clash_of(result.changes, lambda other: other.step in earlier):
+            if error := self._changes.clash_of(result.changes, lambda other, _: other in earlier):
                 raise InvalidDocument([Problem(f"nodes.{step}", error)])
             layer = AttemptLayer(run="", changes=result.changes, is_success=True, ended_us=0)
             self._changes.add(step, layer)

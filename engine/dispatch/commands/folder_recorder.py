@@ -13,7 +13,7 @@ from msgspec import structs
 from engine.core import limits
 from engine.core.english import abridged_list
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
-from engine.dispatch.commands.log_recorder import LogRecorder, ReadLog
+from engine.dispatch.commands.log_recorder import LogRecorder
 from engine.dispatch.commands.result_files import HAS_SECRET
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
@@ -23,12 +23,21 @@ from engine.files.folder_contents import (
     ToolCaches,
     folders_above,
     is_database,
+    is_lock,
     is_log,
     is_replaceable,
 )
-from engine.files.folder_layers import Entry, Kind, Layer, Packer, encode_layer
+from engine.files.folder_layers import (
+    SMALL_BYTES,
+    Entry,
+    Kind,
+    Layer,
+    Packer,
+    encode_layer,
+    log_changes,
+)
 from engine.files.names import name_problem, printable
-from engine.files.store import SaveContent
+from engine.files.store import SaveContent, chunks_of
 from engine.model.runs.working_folder import FolderChanges
 
 NAMES_MAX: Final = 20
@@ -67,13 +76,7 @@ class FolderRecorder:
     """
 
     def __init__(
-        self,
-        start: FolderStart,
-        secrets: Sequence[str],
-        read_log: ReadLog,
-        save: SaveContent,
-        *,
-        is_shared: bool,
+        self, start: FolderStart, secrets: Sequence[str], save: SaveContent, *, is_shared: bool
     ):
         self._is_shared = is_shared
         self._start, self._secrets, self._save = start, tuple(secrets), save
@@ -81,7 +84,7 @@ class FolderRecorder:
         self._search = FileSearch(secrets)
         self._layer: Layer = {}
         self._packer = Packer(self._layer, save)
-        self._logs = LogRecorder(start, read_log, save)
+        self.logs = LogRecorder(start)
         self._present: set[str] = set()
         self._folders: set[str] = set()
         self._with_secrets: list[str] = []
@@ -147,9 +150,16 @@ class FolderRecorder:
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
         if is_log(path):
-            self._logs.add(path, file, size, entry.modified_ns)
-        size, digest = self._packer.add_file(path, file, size)
-        self._add(path, structs.replace(entry, size=size, digest=digest))
+            self.logs.add(path, file, size, entry.modified_ns)
+        file.seek(0)
+        if size >= SMALL_BYTES:
+            digest = self._save(chunks_of(file))
+            self._add(path, structs.replace(entry, digest=digest, size=file.tell()))
+        else:
+            content = file.read(size)
+            digest = hashlib.sha256(content).hexdigest()
+            self._add(path, structs.replace(entry, digest=digest, size=len(content)))
+            self._packer.add(path, content)
 
     def mode_of(self, path: str) -> int | None:
         """Return the permissions with which a file was provided, or None for a new one."""
@@ -208,7 +218,7 @@ class FolderRecorder:
             if not self._is_in_cache(path):
                 self._add_deletion(path)
         self._check_upstream_files()
-        self._logs.complete(self._layer)
+        self.logs.complete(self._layer)
         warnings = []
         if names := abridged_list([*map(self._shown, self._with_secrets)], NAMES_SHOWN):
             warnings.append(f"left out of the working folder, because of a secret in it: {names}")
@@ -263,6 +273,7 @@ class FolderRecorder:
         self._layer[path] = entry.succeeding(self._start.entries.get(path))
 
     def _changes(self) -> FolderChanges:
+        logs = {path: entry.log_change for path, entry in log_changes(self._layer).items()}
         replaced, created = dict[str, int](), dict[str, int]()
         for path, entry in sorted(self._layer.items()):
             earlier = self._start.stored.get(path)
@@ -271,10 +282,11 @@ class FolderRecorder:
             if entry.is_only_touched or is_log(path):
                 continue
             if had_file or (has_file and is_database(path)):
-                replaced[path] = _fingerprint(path, entry)
+                replaced[path] = _fingerprint(path, entry.replaces)
             elif has_file:
-                created[path] = _fingerprint(path, entry)
+                created[path] = _fingerprint(path, entry.replaces)
         fingerprints = replaced | created
+        fingerprints |= {path: _fingerprint(path) for path in logs if logs[path].removes_lines}
         largest = heapq.nlargest(
             NAMES_MAX, fingerprints, key=lambda path: (path in replaced, self._layer[path].size)
         )
@@ -283,6 +295,7 @@ class FolderRecorder:
             size_bytes=sum(entry.size for entry in self._layer.values()),
             replaced=tuple(replaced.values()),
             created={key: _twin_key(path, self._layer[path]) for path, key in created.items()},
+            logs={_fingerprint(path): change for path, change in logs.items()},
             names={fingerprints[path]: path for path in largest},
         )
 
@@ -292,10 +305,10 @@ def _twin_key(path: str, entry: Entry) -> int:
 
     Two steps that each append the same line, or each start a counter, leave equal files too.
     """
-    may_add_up = entry.size > 0 and not is_replaceable(path)
+    may_add_up = entry.size > 0 and not is_lock(path)
     return 0 if may_add_up else int(entry.version[:12], 16)
 
 
-def _fingerprint(path: str, entry: Entry) -> int:
-    """Return a number for the version that an entry replaces. JSON holds 48 bits exactly."""
-    return int.from_bytes(hashlib.sha256(f"{entry.replaces}/{path}".encode()).digest()[:6])
+def _fingerprint(path: str, version: str = "") -> int:
+    """Return a number for a version of a path. JSON holds 48 bits exactly."""
+    return int.from_bytes(hashlib.sha256(f"{version}/{path}".encode()).digest()[:6])

@@ -10,7 +10,7 @@ from typing import IO
 from engine.core.english import abridged_list
 from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import CodeArchive, Member
-from engine.files.folder_contents import folders_above, is_log, is_replaceable
+from engine.files.folder_contents import folders_above, is_replaceable
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.store import CHUNK_BYTES
 
@@ -94,15 +94,12 @@ class FolderStart:
                     f"in the code, or use {folder_command} --clear"
                 )
 
-    def code_chunks(self, path: str) -> Iterator[bytes]:
-        return self._archive.chunks(self._archive.members[path])
-
     def code_digest(self, path: str) -> str:
         """Return the hash of the code's file at a path, or "" if it has none."""
-        if path not in self._archive.members:
+        if (member := self._archive.members.get(path)) is None:
             return ""
         digest = hashlib.sha256()
-        for chunk in self.code_chunks(path):
+        for chunk in self._archive.chunks(member):
             digest.update(chunk)
         return digest.hexdigest()
 
@@ -121,12 +118,6 @@ class FolderStart:
         file.seek(0)
         is_unchanged = all(digest_of(file, size) == digest for size, digest in provided)
         return file.tell() if is_unchanged else 0
-
-    @property
-    def stored_logs(self) -> Layer:
-        """The logs with content that come from the layers."""
-        logs = filter(is_log, self.stored)
-        return {path: self.stored[path] for path in logs if self.stored[path].size}
 
     def notices(self) -> Iterator[str]:
         """Yield the lines for the attempt's log."""

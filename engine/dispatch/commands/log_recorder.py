@@ -1,28 +1,19 @@
-"""Tells the lines that an attempt has written to its logs from those that it found in them.
-
-`engine/files/folder_merge.py` needs that to keep each line once when attempts ran side by side.
-"""
+"""Finds out how an attempt has changed its logs, and which of their lines it has written."""
 
 from __future__ import annotations
 
-import tempfile
-from collections import Counter, defaultdict, deque
-from collections.abc import Callable, Iterable, Iterator
-from functools import cached_property, partial
+from collections import defaultdict
+from collections.abc import Iterator
+from functools import cached_property
 from typing import IO, Final, NamedTuple
 
 from msgspec import structs
 
 from engine.dispatch.commands.folder_start import FolderStart, digest_of
-from engine.files.folder_contents import is_log
-from engine.files.folder_layers import Entry, Kind, Layer, Packer, Part, log_changes
-from engine.files.store import CHUNK_BYTES, SaveContent
+from engine.files.folder_contents import is_log, is_rotated_log
+from engine.files.folder_layers import Entry, Kind, Layer, Part, log_changes
+from engine.model.runs.working_folder import LogChange
 
-type ReadLog = Callable[[Entry], Iterable[bytes]]
-"""Yields the content of a stored log with which the attempt started."""
-
-COMPARED_LINES_MAX: Final = 1_000_000
-"""With how many of its last lines a rewritten log is compared, which limits the memory."""
 _NS: Final = 1_000_000_000
 
 
@@ -39,14 +30,16 @@ class _Continuation(NamedTuple):
 
 
 class LogRecorder:
-    """Is given each changed log, and then completes their entries. Its methods block."""
+    """Is given each changed log, and then completes their entries. Its methods block.
 
-    def __init__(self, start: FolderStart, read_log: ReadLog, save: SaveContent):
-        self._start, self._read_log = start, read_log
+    Attributes:
+        unread: the provided logs that the attempt is known not to have read.
+    """
+
+    def __init__(self, start: FolderStart):
+        self._start = start
         self._continuations: dict[str, _Continuation] = {}
-        self._new_lines: Layer = {}
-        """The new lines of each rewritten log that also has lines which the attempt found."""
-        self._packer = Packer(self._new_lines, save)
+        self.unread: set[str] = set()
 
     def add(self, path: str, file: IO[bytes], size: int, modified_ns: int) -> None:
         """Compare a changed log with those that the attempt found."""
@@ -55,8 +48,6 @@ class LogRecorder:
                 rest_digest = digest_of(file, size - found_size)
                 self._continuations[path] = _Continuation(source, found_size, rest_digest)
                 return
-        if size and self._start.size_of(path):
-            self._store_new_lines(path, file, size)
 
     def _former_names(self, path: str, size: int, modified_ns: int) -> Iterator[str]:
         """Yield the logs of which a rotation may have made this one."""
@@ -70,7 +61,8 @@ class LogRecorder:
     @cached_property
     def _by_size_and_second(self) -> dict[tuple[int, int], list[str]]:
         logs = defaultdict[tuple[int, int], list[str]](list)
-        for path, entry in self._start.stored_logs.items():
+        for path in filter(is_log, self._start.stored):
+            entry = self._start.stored[path]
             logs[entry.size, entry.modified_ns // _NS].append(path)
         return logs
 
@@ -81,64 +73,44 @@ class LogRecorder:
             logs[path.rpartition("/")[2].lower().removesuffix(".log")].append(path)
         return logs
 
-    def _store_new_lines(self, path: str, file: IO[bytes], size: int) -> None:
-        found = self._found_lines(path)
-        with tempfile.TemporaryFile() as new_lines:
-            for line in _lines_of(file):
-                if found[key := hash(line)]:
-                    found[key] -= 1
-                else:
-                    new_lines.write(line)
-            if new_lines.tell() < size:
-                new_size, digest = self._packer.add_file(path, new_lines, new_lines.tell())
-                self._new_lines[path] = Entry(kind=Kind.FILE, size=new_size, digest=digest)
-
-    def _found_lines(self, path: str) -> Counter[int]:
-        """Return how often the attempt found each line in a log, by the line's hash."""
-        stored = self._start.stored.get(path)
-        with tempfile.TemporaryFile() as found:
-            found.writelines(self._read_log(stored) if stored else self._start.code_chunks(path))
-            return Counter(deque(map(hash, _lines_of(found)), COMPARED_LINES_MAX))
-
     def complete(self, layer: Layer) -> None:
         """Describe the change of each log in a layer whose files are all stored."""
-        self._packer.flush()
         changed = log_changes(layer)
-        rewritten = {path for path in changed if not self._is_appended(path, layer[path])}
+        rewritten = {path for path, entry in changed.items() if self._has_lost_lines(path, entry)}
         # A log that begins with another is a copy, unless the other has lost those lines.
         moves = {
             path: continuation.source
             for path, continuation in self._continuations.items()
             if continuation.source in rewritten
         }
-        rotated = set(moves.values())
-        for path in changed:
-            entry, continuation = layer[path], self._continuations.get(path)
-            if continuation and (path in moves or continuation.source == path):
-                added = continuation.rest_of(entry)
-            elif path in self._new_lines and path not in rotated:
-                added = self._new_lines[path].parts
+        rotated = {*moves, *moves.values()}
+        for path, entry in changed.items():
+            if path in rotated or (path in rewritten and self._is_part_of_rotation(path, entry)):
+                change = LogChange.ROTATED
+            elif path in rewritten:
+                change = LogChange.EDITED
             else:
-                added = entry.parts
-            is_appended = path not in rewritten and path not in moves
-            found = None if is_appended else self._start.entries.get(path)
-            layer[path] = structs.replace(
-                entry,
-                added=added,
-                is_appended=is_appended,
-                moved_from=moves.get(path, ""),
-                includes=found.includes if found else (),
-            )
+                change = LogChange.APPENDED_UNREAD if path in self.unread else LogChange.APPENDED
+            layer[path] = self._described(path, entry, change, moves.get(path, ""))
 
-    def _is_appended(self, path: str, entry: Entry) -> bool:
+    def _described(self, path: str, entry: Entry, change: LogChange, moved_from: str) -> Entry:
+        added = entry.parts
+        continuation = self._continuations.get(path)
+        if continuation and continuation.source in (path, moved_from):
+            added = continuation.rest_of(entry)
+        found = self._start.entries.get(path)
+        includes = found.includes if found and change.removes_lines else ()
+        return structs.replace(
+            entry, log_change=change, added=added, moved_from=moved_from, includes=includes
+        )
+
+    def _has_lost_lines(self, path: str, entry: Entry) -> bool:
         if entry.kind is not Kind.FILE:
-            return False
+            return True
         continuation = self._continuations.get(path)
         is_continued = continuation is not None and continuation.source == path
-        return is_continued or not self._start.size_of(path)
+        return not is_continued and self._start.size_of(path) > 0
 
-
-def _lines_of(file: IO[bytes]) -> Iterator[bytes]:
-    """Yield a file's lines, of which a very long one comes in pieces."""
-    file.seek(0)
-    return iter(partial(file.readline, CHUNK_BYTES), b"")
+    def _is_part_of_rotation(self, path: str, entry: Entry) -> bool:
+        """Return whether a change drops an old log, or sets a link such as `latest.log`."""
+        return is_rotated_log(path) or (entry.kind is Kind.LINK and not self._start.size_of(path))

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 import stat
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -20,10 +19,10 @@ from engine.dispatch.commands.folder_start import FolderStart
 from engine.dispatch.commands.launch import Account
 from engine.dispatch.commands.work_area import hand_over
 from engine.files.code_archive import open_archive
-from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above
+from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above, is_log
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.folder_merge import read_state
-from engine.files.store import SaveContent, chunks_of
+from engine.files.store import SaveContent
 from engine.model.runs.working_folder import Commits
 
 type Fetch = Callable[[str, Path], Awaitable[None]]
@@ -62,7 +61,6 @@ class WorkingFolder:
         self._folder = folder
         self._job = job
         self._download, self._baseline = notes / "download", notes / "baseline"
-        self._found_logs = notes / "logs"
 
     async def fill(
         self, archive_path: Path, code_us: Instant, commits: Commits, fetch: Fetch, account: Account
@@ -136,9 +134,6 @@ class WorkingFolder:
                 (self._folder / path).mkdir(exist_ok=True)
             else:
                 (self._folder / path).touch()
-        self._found_logs.mkdir(exist_ok=True)
-        for path, entry in start.stored_logs.items():  # a rewritten one is compared with its copy
-            shutil.copyfile(self._folder / path, self._found_logs / entry.digest)
         parents = {folder for path in start.stored for folder in folders_above(path)}
         empty = (path for path, entry in start.stored.items() if entry.kind is Kind.FOLDER)
         for path in (*parents, *empty):  # a node's own umask is stricter than a command's
@@ -153,6 +148,7 @@ class WorkingFolder:
         stamps = {path: _stamp(os.lstat(f"{self._folder}/{path}")) for path in paths}
         baseline = _Baseline(str(archive_path.absolute()), start.entries, stamps)
         self._baseline.write_bytes(msgspec.msgpack.encode(baseline))
+        os.utime(self._baseline, (0, 0))  # reading it then shows whether this disk notes reads
 
     def record(
         self, secrets: Sequence[str], save: SaveContent, *, is_shared: bool
@@ -178,9 +174,10 @@ class WorkingFolder:
             return RecordedFolder(None, [])
         with open_archive(Path(baseline.archive)) as archive:
             start = FolderStart(archive, baseline.entries, self._job)
-            recorder = FolderRecorder(start, secrets, self._read_log, save, is_shared=is_shared)
+            recorder = FolderRecorder(start, secrets, save, is_shared=is_shared)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})
+            recorder.logs.unread = self._unread(start, statuses)
             owner = self._folder.lstat().st_uid
             for found in self._walk(caches, marked):
                 if found.path in folders:
@@ -193,9 +190,12 @@ class WorkingFolder:
                 recorder.skip_cache(folder)
             return recorder.finish()
 
-    def _read_log(self, entry: Entry) -> Iterator[bytes]:
-        with (self._found_logs / entry.digest).open("rb") as file:
-            yield from chunks_of(file)
+    def _unread(self, start: FolderStart, statuses: Mapping[str, os.stat_result]) -> set[str]:
+        """Return the stored logs that still have the access time which `fill` gave them."""
+        if not self._baseline.stat().st_atime_ns:  # the disk is mounted with `noatime`
+            return set()
+        logs = filter(is_log, start.stored.keys() & statuses.keys())
+        return {log for log in logs if statuses[log].st_atime_ns == start.stored[log].modified_ns}
 
     def _walk(self, caches: ToolCaches, marked: list[str]) -> Iterator[_Found]:
         """Yield all that is no cache, and add the folders that have a cache's marker to `marked`.

@@ -34,7 +34,7 @@ from engine.dispatch.remote.working_folder import ArchivedFolder, add_stored
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact
 from engine.files.code_archive import lock_of, open_archive
-from engine.files.folder_layers import Layer, content_of
+from engine.files.folder_layers import content_of
 from engine.files.folder_merge import read_state
 from engine.files.store import Area
 from engine.logs.writer import LogWriter
@@ -126,9 +126,6 @@ class RemoteWorkspace:
         except ChronosError as error:
             raise unavailable("a part of its working folder", error) from error
 
-    async def _folder_contents(self, entries: Layer) -> dict[str, Path]:
-        return {digest: await self._folder_content(digest) for digest in content_of(entries)}
-
     @asynccontextmanager
     async def _folder_start(self, code: Path) -> AsyncIterator[FolderStart]:
         async def read(digest: str) -> bytes:
@@ -153,7 +150,8 @@ class RemoteWorkspace:
                     is_executable=is_executable,
                     modified_s=self._order.code_us // SECOND_US,
                 )
-            add_stored(upload, start, await self._folder_contents(start.stored))
+            paths = {each: await self._folder_content(each) for each in content_of(start.stored)}
+            add_stored(upload, start, paths)
         if not self._has_logged_start:  # the archive may be built several times
             self._has_logged_start = True
             for notice in start.notices():
@@ -218,13 +216,8 @@ class RemoteWorkspace:
         try:
             code = await self._files.code_archive(self._order)
             async with self._folder_start(code) as start:
-                logs = await self._folder_contents(start.stored_logs)
                 recorder = FolderRecorder(
-                    start,
-                    withheld,
-                    lambda log: log.chunks(logs),
-                    save,
-                    is_shared=self._order.shares_folder,
+                    start, withheld, save, is_shared=self._order.shares_folder
                 )
                 folder = ArchivedFolder(start, recorder)
                 results = await self._read(archive, secrets, withheld, folder)

@@ -6,7 +6,7 @@ from functools import partial
 
 from msgspec import UNSET, structs
 
-from engine.core.ids import ExecutionId, JobId
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
 from engine.model.runs.working_folder import MergedCommits
@@ -23,7 +23,6 @@ from engine.state.state import State
 from engine.state.working_folders import (
     DELETED_JOB_US,
     AttemptLayer,
-    Creator,
     JobFolder,
     RunFolder,
 )
@@ -47,7 +46,7 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
     if not step:  # another run may have ended since the steps did
         changes += [layer.changes for layer in run.successes()]
     error = ""
-    if name := next(filter(None, (each.first_name_among(run.taken) for each in changes)), ""):
+    if name := next(filter(None, map(run.taken_name, changes)), ""):
         error = (
             f"another run changed {name} in the working folder at the same time, so this run's "
             "changes were not kept; run it again, and set concurrency: queue or fresh: true"
@@ -67,13 +66,13 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
     )
 
 
-def _follows(state: State, execution: Execution, creator: Creator) -> bool:
-    """Return whether a step's attempt started with the changes of the creator of a file."""
+def _follows(state: State, execution: Execution, other_step: str, ended_us: Instant) -> bool:
+    """Return whether a step's attempt started with the changes of an attempt that has ended."""
     run_id, step = owner_of(execution)
     if (workflow_run := state.executions.get(run_id)) is None:
         return True
     earlier = graph_of(state.dispatched_version(workflow_run)).seen_by(step)
-    return creator.step in earlier and creator.ended_us <= execution.attempt_started_us
+    return other_step in earlier and ended_us <= execution.attempt_started_us
 
 
 def record_attempt(state: State, execution: Execution, result: AttemptResult) -> None:
@@ -87,7 +86,7 @@ def record_attempt(state: State, execution: Execution, result: AttemptResult) ->
             run=execution.id, changes=changes, is_success=is_success, ended_us=state.now
         )
         folder.open_run(run_id).add(step, layer)
-        if step and is_success and changes.fingerprints:
+        if step and is_success and changes.dependent_fingerprints:
             folder.writers[step] = None
         if result.folder.merged:
             _use_merged(state, job_id, result.folder.merged)
@@ -122,10 +121,11 @@ def _commit(state: State, job_id: JobId, run_id: ExecutionId, run: RunFolder) ->
     folder.failed.pop(run_id, None)
     if not (changes := [layer.changes for layer in run.successes()]):
         return
-    fingerprints = {key: None for each in changes for key in each.fingerprints}
     for other in _running(state, job_id):
         if other != run_id:
-            folder.open_run(other).taken |= fingerprints
+            for each in changes:
+                folder.open_run(other).note_overlap(each)
+    fingerprints = {key for each in changes for key in (*each.fingerprints, *each.logs)}
     for failed in folder.failed.values():
         failed.note_commit(fingerprints)
     folder.commits = (*folder.commits, tuple(each.layer for each in changes))

@@ -222,20 +222,24 @@ def test_the_working_folder_moves_between_a_node_and_an_image(project, engine):
         assert project.succeed(on_node["name"])["response"].split() == expected
 
 
-def test_parallel_steps_in_images_shorten_a_log_and_keep_each_line_once(project):
+def test_parallel_steps_in_images_rotate_a_log_and_keep_each_line_once(project):
     def step(name):
-        line = f"tail -n +2 app.log > tmp; mv tmp app.log; echo {name}$(cat night) >> app.log"
+        line = f"echo {name}$(cat night) >> app.log; mv app.log app.log.$(cat night); : > app.log"
         return {
             "type": "container",
             "config": CONNECTIONS["container"] | {"image": IMAGE, "run": line},
         }
 
     for night in "123":
-        project.write({"night": night, "app.log": "a0\nb0\nc0\n"})
-        project.apply(workflow("trimming", a=step("a"), b=step("b")))
-        project.succeed("trimming")
-    lines = project.ctl("job", "folder", "trimming", "app.log").stdout.split()
-    assert sorted(lines) == ["a1", "a2", "a3", "b1", "b2", "b3"]
+        project.write({"night": night, "app.log": "old\n"})
+        project.apply(workflow("rotating", a=step("a"), b=step("b")))
+        project.succeed("rotating")
+    logs = [project.ctl("job", "folder", "rotating", f"app.log.{n}").stdout for n in "123"]
+    assert [sorted(log.split()) for log in logs] == [
+        ["a1", "b1", "old"],
+        ["a2", "b2"],
+        ["a3", "b3"],
+    ]
 
 
 @each_engine

@@ -191,6 +191,32 @@ def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(pro
     assert "README" not in project.ctl("job", "folder", "clash").stdout
 
 
+def test_parallel_steps_may_not_both_shorten_a_log(project):
+    trim = "echo x >> app.log; tail -n 2 app.log > tmp; mv tmp app.log"
+    project.write({"app.log": "1\n2\n3\n"})
+    project.apply(workflow("trimming", "a0>a", a0="echo a >> app.log", a=trim, b=trim))
+    assert "a parallel step changed app.log" in project.run("trimming")["error"]
+    project.apply(workflow("trimming", "a>b", a=trim, b=trim, c="echo c >> app.log"))
+    project.succeed("trimming")
+    assert stored(project, "trimming", "app.log").split() == ["x", "x", "c"]
+
+
+def test_a_run_removes_the_lines_that_it_found_while_other_runs_append(project, tmp_path):
+    empty = f"mv {tmp_path}/empty {tmp_path}/emptying; : > app.log; {wait_until(tmp_path / 'end')}"
+    line = f"if [ -e {tmp_path}/empty ]; then {empty}; else cat {tmp_path}/n >> app.log; fi"
+    project.apply(job("emptied", line, code=".", concurrency="allow"))
+    for number in range(5):
+        if number == 2:
+            (tmp_path / "empty").touch()
+            emptying = start(project, "emptied")
+            wait_for((tmp_path / "emptying").exists, what="the run empties the log")
+        (tmp_path / "n").write_text(f"{number}\n")
+        project.succeed("emptied")
+    (tmp_path / "end").touch()
+    assert ended(project.node, emptying)["status"] == "success"
+    assert stored(project, "emptied", "app.log").split() == ["2", "3", "4"]
+
+
 def test_entries_that_run_one_at_a_time_see_each_other(project):
     node = {"type": "script", "config": {"run": "echo x >> n"}, "each": "[1, 2, 3]", "parallel": 1}
     project.apply(workflow("in-turn", add=node))
@@ -237,16 +263,36 @@ def test_a_repair_reuses_a_step_whose_files_are_its_own_or_logs(project, tmp_pat
     report = f"echo x >> etl.log; ! [ -e {tmp_path}/fail ] && cat $CHRONOS_DATE.csv"
     document = workflow("logging", "load>a", "load>b", load=load, a=report, b=report)
     project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
+    project.repair("logging", "--date", day(8))
     (tmp_path / "fail").touch()
     for ago in range(7, 2, -1):
         project.try_ctl("job", "run", "logging", "--date", day(ago), "--wait", "1m")
     (tmp_path / "fail").unlink()
     project.repair("logging", "--date", day(2))
     project.ctl("repair", "logging", "--since", "9d", "--yes", "--wait")
-    days = [day(ago) for ago in range(7, 1, -1)]
+    days = [day(ago) for ago in range(8, 1, -1)]
     assert (tmp_path / "loaded").read_text().split() == days
     assert [stored(project, "logging", f"{each}.csv").strip() for each in days] == days
     assert sorted(stored(project, "logging", "etl.log").split()) == days + ["x"] * 2 * len(days)
+
+
+def test_a_repair_repeats_a_step_that_has_read_a_log_which_has_grown_since(project, tmp_path):
+    load = (
+        f"touch done.log $CHRONOS_DATE.csv; for order in $(cat {tmp_path}/orders); do "
+        "grep -qx $order done.log || echo $order | tee -a done.log >> $CHRONOS_DATE.csv; done"
+    )
+    document = workflow("listing", "load>check", load=load, check=f"! [ -e {tmp_path}/fail ]")
+    project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
+    (tmp_path / "orders").write_text("a")
+    project.repair("listing", "--date", day(4))
+    (tmp_path / "orders").write_text("a b")
+    (tmp_path / "fail").touch()
+    project.try_ctl("job", "run", "listing", "--date", day(3), "--wait", "1m")
+    (tmp_path / "fail").unlink()
+    project.repair("listing", "--date", day(2))
+    project.repair("listing", "--since", "5d")
+    orders = [stored(project, "listing", f"{day(ago)}.csv").split() for ago in (4, 3, 2)]
+    assert orders == [["a"], [], ["b"]]
 
 
 def test_code_that_would_replace_the_data_of_runs_is_refused(project):

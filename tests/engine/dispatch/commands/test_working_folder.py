@@ -16,8 +16,6 @@ from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.commands.work_area import WorkArea
 from engine.dispatch.commands.workspace import Workspaces
 from engine.files.code_archive import NewMember, write_archive
-from engine.files.folder_layers import as_first_layer, encode_layer
-from engine.files.folder_merge import read_state
 from engine.files.store import Area, ContentId, ContentStore
 from tests.kit.commands import ALL, WatchedLog, unrelated_order
 
@@ -54,15 +52,6 @@ class Machine:
         if ran.folder and commits is None:
             self.commits += ((ran.folder.layer,),)
         return ran
-
-    async def merged(self):
-        """Return the commits as one layer, as a node stores them during the next run."""
-
-        async def read(digest):
-            return self.store.path(ContentId(Area.FOLDERS, "job", digest)).read_bytes()
-
-        layer = as_first_layer(await read_state(self.commits, read))
-        return ((self.save(None, Area.FOLDERS, [encode_layer(layer)]),),)
 
     async def output(self, line, commits=None):
         ran = await self.run(line, commits)
@@ -205,11 +194,9 @@ FILTER = "{ echo new$N; sort -r app.log; } > tmp; mv tmp app.log"
         ((ROTATE, ROTATE, ROTATE), "a aa b bb c cc old older"),
         ((APPEND, ROTATE, APPEND), "a b bb c old older"),
         ((APPEND, "rm app.log"), "a older"),
-        ((APPEND, "rm app.log", "rm app.log"), "a older"),
         ((APPEND, "echo $N > app.log"), "a b older"),
-        (("rm app.log", "rm app.log"), "older"),
         ((ROTATE_BY_NAME, ROTATE_BY_NAME), "a aa b bb old old old older"),
-        ((FILTER, APPEND, FILTER), "b newa newc old older"),
+        ((APPEND, FILTER, APPEND), "a c newb old older"),
         (("mv app.log.1 app$N.log",) * 2, "old older"),
         (("cp app.log app-copy.log",) * 2, "old old old older"),
     ],
@@ -225,22 +212,25 @@ async def test_a_step_rotates_or_deletes_only_the_lines_that_it_found(machine, l
         assert sorted(found.split()) == expected.split()
 
 
-@pytest.mark.parametrize("origin", ["code", "stored", "large"])
-async def test_parallel_steps_that_shorten_a_log_repeat_none_of_its_lines(machine, origin):
-    count = 300_000 if origin == "large" else 5
-    if origin == "code":
-        machine.deploy({"app.log": "1\n2\n3\n4\n5\n"})
-    else:
-        await machine.output(f"seq {count} > app.log")
-    for night in range(2):
-        trim = "tail -n +2 app.log > tmp; mv tmp app.log"
-        steps = [
-            await machine.run(f"{trim}; echo {name}{night} >> app.log", machine.commits)
-            for name in "ab"
-        ]
-        machine.commits += (tuple(step.folder.layer for step in steps),)
-    assert await machine.output("wc -l < app.log") == str(count + 2)
-    assert (await machine.output("tail -5 app.log")).split() == f"{count} a0 b0 a1 b1".split()
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        (APPEND, ["APPENDED_UNREAD"]),
+        ("grep -q x app.log || echo x >> app.log", ["APPENDED"]),
+        ("echo x > new.log", ["APPENDED"]),
+        ("touch app.log; cat app.log", []),
+        (ROTATE, ["ROTATED"] * 3),
+        (ROTATE_BY_NAME, ["ROTATED"] * 2),
+        ("rm app.log.1; ln -s app.log latest.log", ["ROTATED"] * 2),
+        (FILTER, ["EDITED"]),
+        ("echo x > app.log", ["EDITED"]),
+        ("gzip app.log", ["EDITED"]),
+    ],
+)
+async def test_a_change_says_how_much_it_depends_on_the_log_that_it_found(machine, line, expected):
+    await machine.output("echo older > app.log.1; echo old > app.log")
+    changes = (await machine.run(f"N=a; {line}")).folder
+    assert [change.name for change in changes.logs.values()] == expected
 
 
 async def test_a_step_deletes_the_lines_of_its_branch_and_not_of_another(machine):
@@ -255,20 +245,16 @@ async def test_a_step_deletes_the_lines_of_its_branch_and_not_of_another(machine
         assert found.split() == ["a", "b"]
 
 
-@pytest.mark.parametrize("since", [APPEND, ROTATE, "mv app.log app.log.9"], ids=range(3))
-@pytest.mark.parametrize("reused", [ROTATE, FILTER, "mv app.log app.log.5"], ids=range(3))
-async def test_a_step_that_is_reused_after_other_runs_adds_only_its_lines(machine, reused, since):
-    async def lines(commits):
-        return {*(await machine.output("cat app*", commits)).split()}
-
-    await machine.output("echo older > app.log.1; echo old > app.log")
-    step = (await machine.run(f"N=a; {reused}", machine.commits)).folder.layer
-    own = await lines((*machine.commits, (step,)))
-    await machine.output(f"N=b; {since}")
-    expected = sorted(own | await lines(machine.commits))
-    for commits in (machine.commits, await machine.merged()):
-        found = await machine.output("cat app*", (*commits, (step,)))
-        assert sorted(found.split()) == expected
+async def test_a_branch_deletes_and_edits_a_log_to_which_another_has_appended(machine):
+    await machine.output("echo old > app.log")
+    theirs = (await machine.run("echo theirs >> app.log", machine.commits)).folder.layer
+    ours = ()
+    for line in ("rm app.log", "seq 3 > app.log", "sed -i 1d app.log"):
+        ours += ((await machine.run(line, (*machine.commits, ours))).folder.layer,)
+    for position in range(4):
+        order = (*ours[:position], theirs, *ours[position:])
+        found = await machine.output("sort app.log", (*machine.commits, order))
+        assert found.split() == ["2", "3", "theirs"]
 
 
 async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_path):
