@@ -25,9 +25,9 @@ def failed_run(node: Node, name: str) -> tuple[str, str]:
         "schedule": "@yearly",
         "concurrency": "allow",
         "webhook": {
-            "url": f"{node.url}/echo?status=503&token=hunter2",
+            "url": f"{node.url}/echo?status=503&token=hunter",
             "method": "POST",
-            "body": '{"day": 1, "password": "hunter2"}',
+            "body": '{"day": 1, "password": "hunter"}',
         },
         "retry_policy": {"max_attempts": 1},
     }
@@ -50,9 +50,10 @@ def test_a_failed_run_succeeds_with_another_url_and_body(node: Node) -> None:
     assert run["change"] == change
     assert run["request"]["body"] == '{"day": 2, "password": "***"}'
     assert run["differences"] == preview["differences"]
+    # A plain word may be ordinary data, so it is not redacted from responses.
     responses = [run.pop("response"), run.pop("attempts_detail")]
-    assert str(responses).count("hunter2") == 4, "the target got both, and said so twice"
-    assert "hunter2" not in str(run)
+    assert str(responses).count("hunter") == 4, "the target got both, and said so twice"
+    assert "hunter" not in str(run)
     assert [item["id"] for item in node.request("GET", f"/api/v1/executions/{original}")["replays"]]
     assert "503" in node.request("GET", f"/api/v1/jobs/{job}")["webhook"]["url"]
 
