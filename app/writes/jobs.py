@@ -20,7 +20,7 @@ from app.writes.job_parser import JobParser
 from app.writes.namesakes import DeletedJob
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
-from app.writes.references import warn_about_selectors
+from app.writes.references import check_new_name
 from app.writes.refused import Refused, known_job
 from app.writes.renames import (
     check_not_renamed,
@@ -306,7 +306,7 @@ class Jobs:
                 self._parser.warn_about_dependents(present, spec)
             if (spec.namespace, spec.name) != (present.namespace, present.name):
                 renamed = structs.replace(present, spec=spec)
-                warn_about_selectors(self._view, present, renamed, actor)
+                check_new_name(self._view, present, renamed, actor)
             if spec.namespace != present.namespace and self._view.open_executions(job.id):
                 reason = f"the job's open runs stay in {present.namespace}"
                 hint = "later edits do not apply to them; cancel those that should not finish"

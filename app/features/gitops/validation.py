@@ -14,7 +14,7 @@ from app.writes.renames import job_for
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.graphs import reachable
 from engine.core.ids import new_request_id
-from engine.model.document_keys import job_fields
+from engine.model.document_keys import JOB, job_fields
 from engine.model.jobs.job import Document
 from engine.model.jobs.job_references import jobs_used_by
 from engine.model.kinds import KINDS
@@ -70,7 +70,11 @@ def unaffected_jobs(plan: Plan, jobs: JobPlan) -> list[PlannedJob]:
         for name in jobs_used_by(job.after.spec):
             users[name].append(job.name)
     sources = plan.wanted_jobs
-    held = {*reachable((sources[index].name for index in jobs.refusals), users.__getitem__)}
+    waiting = [sources[index].name for index in jobs.refusals]
+    if waiting and any(key.startswith(f"{JOB}/") for key in plan.deleted):
+        # The deletions wait too, and a new job would run beside the one that it replaces.
+        waiting += (job.name for job in jobs.jobs.values() if job.before is None)
+    held = {*reachable(waiting, users.__getitem__)}
     return [job for job in jobs.jobs.values() if job.name not in held]
 
 

@@ -153,12 +153,15 @@ async def test_an_invalid_job_holds_back_only_the_jobs_that_use_it(tmp_path):
         await keeper.look()
         files = {"a.yaml": job("a", "@hourly"), "b.yaml": job("b", "x"), "c.yaml": job("c")}
         files |= {"d.yaml": job("d", dependencies="[b]"), "e.yaml": job("e", dependencies="[d]")}
-        forge.commit(files | {"old.yaml": None})
+        forge.commit(files)
         assert "b.yaml: b.schedule" in (await keeper.now())["error"]
         assert keeper.jobs() == {"a", "b", "c", "old"}
         assert keeper.api_node.store.view.job("default/a").spec.schedule == "@hourly"
+        forge.commit({"old.yaml": None, "f.yaml": job("f")})  # both would do the same work
+        await keeper.now()
+        assert keeper.jobs() == {"a", "b", "c", "old"}
         forge.commit({"b.yaml": job("b")})
-        assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {*"abcde"})
+        assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {*"abcdef"})
 
 
 async def test_a_finished_one_time_job_is_restored_but_a_late_one_is_refused(tmp_path):
