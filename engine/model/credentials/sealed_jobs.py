@@ -27,7 +27,7 @@ from engine.model.credentials.redaction import Change, is_sensitive, map_url_sec
 from engine.model.credentials.references import REFERENCE, SECRETS
 from engine.model.expressions.expression import EXPRESSION
 from engine.model.jobs.hidden_commands import map_commands, may_be_ordinary_data
-from engine.model.jobs.job import COMMAND_PROTOCOLS, JobSpec, Webhook
+from engine.model.jobs.job import JobSpec, Webhook
 from engine.model.runs.inputs import MARK
 from engine.model.runs.sealed import Cipher, Undecryptable
 
@@ -149,18 +149,27 @@ def _map_credentials(spec: JobSpec, change: Change) -> JobSpec:
     webhook = _map_webhook(spec.webhook, change)
     if webhook is not spec.webhook:
         spec = structs.replace(spec, webhook=webhook)
-    if (target := spec.target) and target.protocol in COMMAND_PROTOCOLS:
-        options = map_commands(
-            target.protocol, target.options, lambda _, command: _map_command(command, change)
-        )
-        if options != target.options:
-            spec = structs.replace(spec, target=structs.replace(target, options=options))
+    spec = _with_commands(spec, change)
+    if spec.steps:  # a step's request cannot have a credential
+        steps = {name: _with_commands(step, change) for name, step in spec.steps.items()}
+        spec = structs.replace(spec, steps=steps)
     if values := spec.template_secrets:
         values = {
             name: change("", text) if is_literal(text) else text for name, text in values.items()
         }
         spec = structs.replace(spec, template_secrets=values)
     return spec
+
+
+def _with_commands(spec: JobSpec, change: Change) -> JobSpec:
+    if (target := spec.target) is None:
+        return spec
+    options = map_commands(
+        target.protocol, target.options, lambda _, command: _map_command(command, change)
+    )
+    if options == target.options:
+        return spec
+    return structs.replace(spec, target=structs.replace(target, options=options))
 
 
 def _is_fixed(text: str) -> bool:

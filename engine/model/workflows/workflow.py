@@ -352,6 +352,7 @@ def step_job(workflow: Job, node: str) -> Job | None:
         covers=workflow.spec.covers,
         code=workflow.spec.code if spec.has_workspace else None,
         fresh=workflow.spec.fresh,
+        sealed=workflow.spec.sealed,
     )
     return Job(
         id=step_job_id(workflow.id, node),

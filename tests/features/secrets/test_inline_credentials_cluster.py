@@ -1,5 +1,6 @@
 """Credentials that are written into jobs reach their target, and no disk."""
 
+import json
 import shutil
 import threading
 from base64 import b64encode
@@ -97,6 +98,23 @@ def test_credentials_survive_a_new_leader_a_rotation_and_a_restore_unseen(tmp_pa
         with nodes_with_commands(tmp_path / "restored", 1) as nodes:
             project.node = nodes.leader()
             assert_all_arrive(project, cases, received)
+
+
+def test_the_steps_of_an_imported_workflow_get_their_passwords_unseen(tmp_path):
+    lines = [f"PGPASSWORD=heron7step{n} printenv PGPASSWORD >> {tmp_path}/got" for n in (1, 2)]
+    sequence = {"commands": [{"exec": line} for line in lines]}
+    (tmp_path / "jobs.yaml").write_text(json.dumps([{"name": "dump", "sequence": sequence}]))
+    with nodes_with_commands(tmp_path / "nodes", 1) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        project.ctl("import", "rundeck", tmp_path / "jobs.yaml", "--here")
+        project.ctl("job", "enable", "dump")
+        project.succeed("dump")
+        (tmp_path / "export.yaml").write_text(project.ctl("config", "export").stdout)
+        assert "updated" not in project.ctl("apply", "-f", tmp_path / "export.yaml").output
+        project.ctl("config", "secret", "rotate-key", "--yes")
+        project.succeed("dump")
+    assert (tmp_path / "got").read_text().split() == ["heron7step1", "heron7step2"] * 2
+    assert CREDENTIALS.below(tmp_path / "nodes") == {}
 
 
 def test_a_rolling_upgrade_seals_stored_jobs_once_the_last_node_can_open_them(tmp_path):
