@@ -75,15 +75,6 @@ def is_log(path: str) -> bool:
     return _LOG.fullmatch(path) is not None
 
 
-def is_rotated_log(path: str) -> bool:
-    """Return whether a file is an older log, which a rotation has numbered or dated.
-
-    >>> is_rotated_log("etl.log.2"), is_rotated_log("etl.log.2027-01-31"), is_rotated_log("etl.log")
-    (True, True, False)
-    """
-    return is_log(path) and not path.lower().endswith((".log", ".out"))
-
-
 def is_lock(path: str) -> bool:
     return path.lower().endswith(_LOCK_SUFFIXES)
 

@@ -64,10 +64,10 @@ class Entry(Value, frozen=True, kw_only=True):
         code_digest: the hash of the file that the job's code had at this path, if it had one.
         upstream: the name of the job that lends the file, if it is not the job's own.
         log_change: what the attempt has done to a log. A merged one counts as edited.
-        added: the part of a log that the attempt has written.
-        moved_from: the log whose lines the attempt has moved here, as a rotation does.
-        includes: the versions of the changes in a merged log. A change that removes lines has
-            those of the log that its attempt found.
+        added: the part of a log that the attempt has appended.
+        has_grown: whether the last change of a log has added lines to earlier ones.
+        includes: the versions of the changes in a merged log. An edit has those of the log that
+            its attempt found.
         joined: the parts of a log to which attempts have added side by side. `digest` is then
             derived from their hashes.
     """
@@ -86,7 +86,7 @@ class Entry(Value, frozen=True, kw_only=True):
     upstream: str = ""
     log_change: LogChange = LogChange.EDITED
     added: tuple[Part, ...] = ()
-    moved_from: str = ""
+    has_grown: bool = False
     includes: tuple[str, ...] = ()
     joined: tuple[Part, ...] = ()
 

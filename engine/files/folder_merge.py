@@ -12,8 +12,9 @@ from collections.abc import Awaitable, Callable, Iterable
 
 from msgspec import structs
 
-from engine.files.folder_layers import Entry, Kind, Layer, decode_layer, log_changes
-from engine.files.log_merge import LogHistory, next_logs
+from engine.files.folder_contents import is_log
+from engine.files.folder_layers import Entry, Kind, Layer, decode_layer
+from engine.files.log_merge import LogHistory
 from engine.model.runs.working_folder import Commits, LogChange
 
 
@@ -29,22 +30,21 @@ async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) 
 def _merge(layers: Iterable[Layer]) -> Layer:
     entries: Layer = {}
     histories = defaultdict[str, LogHistory](LogHistory)
-    for layer in layers:
-        logs = log_changes(layer)
-        results = next_logs(entries, logs, histories)
-        for path, change in layer.items():
-            if path not in logs and _takes_effect(entries.get(path), change):
-                results[path] = change
-        for path, result in results.items():
-            if result.kind is Kind.DELETED and not result.code_digest:  # nothing is left to hide
-                entries.pop(path, None)
-                histories.pop(path, None)
-            else:
-                entries[path] = result
-    for path in histories.keys() & entries.keys():
+    for path, change in (each for layer in layers for each in layer.items()):
+        result = entries.get(path)
+        if is_log(path) and not change.is_only_touched:
+            result = histories[path].apply(result, change)
+        elif _takes_effect(result, change):
+            result = change
+        if result is None or (result.kind is Kind.DELETED and not result.code_digest):
+            entries.pop(path, None)  # there is nothing left to hide
+            histories.pop(path, None)
+        else:
+            entries[path] = result
+    for path in histories:
         includes = tuple(histories[path].versions)
         entries[path] = structs.replace(
-            entries[path], includes=includes, added=(), log_change=LogChange.EDITED, moved_from=""
+            entries[path], includes=includes, added=(), log_change=LogChange.EDITED
         )
     return entries
 

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant
 from engine.core.value import Value
-from engine.model.runs.working_folder import Commits, FolderChanges, LogChange
+from engine.model.runs.working_folder import Commits, FolderChanges
 from engine.model.workflows.workflow import Graph
 
 FAILED_RUNS_MAX: Final = 3
@@ -56,7 +56,7 @@ class RunFolder:
         replaced: the fingerprints that its successful steps have replaced.
         creators: the latest successful attempt that has created each new file, by fingerprint.
         taken: the fingerprints that other runs have committed since it began.
-        taken_logs: the same for logs, each with the highest of its changes.
+        taken_logs: the same for logs, each with whether one of its changes was exclusive.
         overtaken: once it has failed, its steps with a file that another run has changed too.
         builds_on_success: whether it reuses steps whose changes are already part of its base.
     """
@@ -67,7 +67,7 @@ class RunFolder:
     replaced: dict[int, None] = field(default_factory=dict)
     creators: dict[int, Creator] = field(default_factory=dict)
     taken: dict[int, None] = field(default_factory=dict)
-    taken_logs: dict[int, LogChange] = field(default_factory=dict)
+    taken_logs: dict[int, bool] = field(default_factory=dict)
     overtaken: dict[str, None] = field(default_factory=dict)
     builds_on_success: bool = False
 
@@ -79,12 +79,13 @@ class RunFolder:
         """Note what another run has committed while this one is open."""
         self.taken |= dict.fromkeys(changes.fingerprints)
         for key, change in changes.logs.items():
-            self.taken_logs[key] = max(change, self.taken_logs.get(key, change))
+            self.taken_logs[key] = change.is_exclusive or self.taken_logs.get(key, False)
 
     def taken_name(self, changes: FolderChanges) -> str:
         """Return a file whose change would undo that of another run, or ""."""
         clashes = {key for key in changes.fingerprints if key in self.taken}
-        return changes.first_name_among(clashes.union(changes.clashing_logs(self.taken_logs)))
+        clashes.update(filter(self.taken_logs.get, changes.exclusive_logs))
+        return changes.first_name_among(clashes)
 
     def note_commit(self, fingerprints: Container[int]) -> None:
         """Note the steps of this failed run that cannot be reused after another run's changes."""
@@ -110,22 +111,29 @@ class RunFolder:
                 continue
             if not twin_key or twin_key != creator.twin_key:
                 clashes.add(key)
-        if any(change.removes_lines for change in changes.logs.values()):
-            clashes.update(self._clashing_logs(changes, follows))
         if name := changes.first_name_among(clashes):
             return (
                 f"a parallel step changed {name} in the working folder too; order the steps, set "
                 "parallel: 1 on a fan-out, give each its own file, write it in an earlier step, "
                 "delete it at the step's end, or set fresh: true"
             )
+        if name := changes.first_name_among(self._clashing_logs(changes.exclusive_logs, follows)):
+            return (
+                f"a parallel step has also read, rotated, shortened or overwritten {name}, but "
+                "steps can share a log only by appending to it; give each its own, print the lines "
+                "instead, or order the steps"
+            )
         return ""
 
-    def _clashing_logs(self, changes: FolderChanges, follows: Follows) -> Iterator[int]:
-        for step in self.layers:
+    def _clashing_logs(self, logs: set[int], follows: Follows) -> set[int]:
+        """Return those of some logs with an exclusive change that an attempt has not seen."""
+        clashes = set[int]()
+        for step in self.layers if logs else ():
             for layer in self.successes([step]):
-                keys = [*changes.clashing_logs(layer.changes.logs)]
-                if keys and not follows(step, layer.ended_us):
-                    yield from keys
+                shared = logs & layer.changes.exclusive_logs
+                if shared and not follows(step, layer.ended_us):
+                    clashes |= shared
+        return clashes
 
     def successes(self, steps: Collection[str] | None = None) -> Iterator[AttemptLayer]:
         """Yield the layers of the successful attempts of some steps, or of all."""

@@ -150,7 +150,7 @@ class FolderRecorder:
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
         if is_log(path):
-            self.logs.add(path, file, size, entry.modified_ns)
+            self.logs.add(path, file, size)
         file.seek(0)
         if size >= SMALL_BYTES:
             digest = self._save(chunks_of(file))
@@ -286,7 +286,7 @@ class FolderRecorder:
             elif has_file:
                 created[path] = _fingerprint(path, entry.replaces)
         fingerprints = replaced | created
-        fingerprints |= {path: _fingerprint(path) for path in logs if logs[path].removes_lines}
+        fingerprints |= {path: _fingerprint(path) for path in logs if logs[path].is_exclusive}
         largest = heapq.nlargest(
             NAMES_MAX, fingerprints, key=lambda path: (path in replaced, self._layer[path].size)
         )

@@ -177,7 +177,7 @@ class WorkingFolder:
             recorder = FolderRecorder(start, secrets, save, is_shared=is_shared)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})
-            recorder.logs.unread = self._unread(start, statuses)
+            recorder.logs.was_read = self._read_logs(start, statuses)
             owner = self._folder.lstat().st_uid
             for found in self._walk(caches, marked):
                 if found.path in folders:
@@ -190,12 +190,14 @@ class WorkingFolder:
                 recorder.skip_cache(folder)
             return recorder.finish()
 
-    def _unread(self, start: FolderStart, statuses: Mapping[str, os.stat_result]) -> set[str]:
-        """Return the stored logs that still have the access time which `fill` gave them."""
+    def _read_logs(
+        self, start: FolderStart, statuses: Mapping[str, os.stat_result]
+    ) -> dict[str, bool]:
+        """Return whether each stored log has lost the access time that `fill` gave it."""
         if not self._baseline.stat().st_atime_ns:  # the disk is mounted with `noatime`
-            return set()
+            return {}
         logs = filter(is_log, start.stored.keys() & statuses.keys())
-        return {log for log in logs if statuses[log].st_atime_ns == start.stored[log].modified_ns}
+        return {log: statuses[log].st_atime_ns != start.stored[log].modified_ns for log in logs}
 
     def _walk(self, caches: ToolCaches, marked: list[str]) -> Iterator[_Found]:
         """Yield all that is no cache, and add the folders that have a cache's marker to `marked`.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection
 from enum import IntEnum
 
 from msgspec import field
@@ -23,20 +23,18 @@ class MergedCommits(Value, frozen=True, kw_only=True):
 class LogChange(IntEnum):
     """How an attempt has changed a log. A higher one depends more on what the attempt found."""
 
-    APPENDED_UNREAD = 0
+    ONLY_APPENDED = 0
     APPENDED = 1
-    """It may have read the log, as a script does that lists its processed files there."""
-    ROTATED = 2
+    """It is not known whether it has also read or overwritten the log."""
+    READ_AND_APPENDED = 2
+    """The log may be data, such as a list of the files that a script has processed."""
     EDITED = 3
-    """It has shortened, overwritten, compressed or deleted the log."""
+    """It has rotated, shortened, overwritten or deleted the log."""
 
     @property
-    def removes_lines(self) -> bool:
-        return self >= LogChange.ROTATED
-
-    def clashes_with(self, other: LogChange) -> bool:
-        """Return whether joining two changes that ran side by side could lose or repeat lines."""
-        return self.removes_lines and other.removes_lines and LogChange.EDITED in (self, other)
+    def is_exclusive(self) -> bool:
+        """Whether two such changes cannot be joined, because each needs the other's lines."""
+        return self >= LogChange.READ_AND_APPENDED
 
 
 class FolderChanges(Value, frozen=True, kw_only=True):
@@ -44,7 +42,7 @@ class FolderChanges(Value, frozen=True, kw_only=True):
 
     A fingerprint stands for a path in the version that the attempt found. Two attempts with a
     fingerprint in common did not see each other's change, so keeping both would lose one. That of a
-    log stands for its path alone, because most changes of a log can be joined.
+    log stands for its path alone, because appends can be joined.
 
     Attributes:
         layer: the hash of the list of changes.
@@ -72,14 +70,12 @@ class FolderChanges(Value, frozen=True, kw_only=True):
     @property
     def dependent_fingerprints(self) -> tuple[int, ...]:
         """Those of the changes that may have been different if it had found another version."""
-        logs = (key for key, change in self.logs.items() if change > LogChange.APPENDED_UNREAD)
+        logs = (key for key, change in self.logs.items() if change > LogChange.ONLY_APPENDED)
         return *self.fingerprints, *logs
 
-    def clashing_logs(self, others: Mapping[int, LogChange]) -> Iterator[int]:
-        """Yield the fingerprints of its logs that cannot be joined with some other changes."""
-        for key, change in self.logs.items():
-            if key in others and change.clashes_with(others[key]):
-                yield key
+    @property
+    def exclusive_logs(self) -> set[int]:
+        return {key for key, change in self.logs.items() if change.is_exclusive}
 
     def first_name_among(self, fingerprints: Collection[int]) -> str:
         """Return the name of a changed file with one of some fingerprints, or "" without any."""

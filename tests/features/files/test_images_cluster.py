@@ -222,24 +222,18 @@ def test_the_working_folder_moves_between_a_node_and_an_image(project, engine):
         assert project.succeed(on_node["name"])["response"].split() == expected
 
 
-def test_parallel_steps_in_images_rotate_a_log_and_keep_each_line_once(project):
-    def step(name):
-        line = f"echo {name}$(cat night) >> app.log; mv app.log app.log.$(cat night); : > app.log"
-        return {
-            "type": "container",
-            "config": CONNECTIONS["container"] | {"image": IMAGE, "run": line},
-        }
+def test_a_step_in_an_image_rotates_a_log_to_which_another_appends(project):
+    def step(line):
+        config = CONNECTIONS["container"] | {"image": IMAGE, "run": line}
+        return {"type": "container", "config": config}
 
+    steps = {"a": step("mv app.log app.log.$(cat night)"), "b": step("cat night >> app.log")}
     for night in "123":
-        project.write({"night": night, "app.log": "old\n"})
-        project.apply(workflow("rotating", a=step("a"), b=step("b")))
+        project.write({"night": night, "app.log": "0"})
+        project.apply(workflow("rotating", **steps))
         project.succeed("rotating")
-    logs = [project.ctl("job", "folder", "rotating", f"app.log.{n}").stdout for n in "123"]
-    assert [sorted(log.split()) for log in logs] == [
-        ["a1", "b1", "old"],
-        ["a2", "b2"],
-        ["a3", "b3"],
-    ]
+    names = ("app.log.1", "app.log.2", "app.log.3", "app.log")
+    assert [project.ctl("job", "folder", "rotating", name).stdout for name in names] == [*"0123"]
 
 
 @each_engine

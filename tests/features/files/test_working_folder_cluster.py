@@ -195,10 +195,18 @@ def test_parallel_steps_may_not_both_shorten_a_log(project):
     trim = "echo x >> app.log; tail -n 2 app.log > tmp; mv tmp app.log"
     project.write({"app.log": "1\n2\n3\n"})
     project.apply(workflow("trimming", "a0>a", a0="echo a >> app.log", a=trim, b=trim))
-    assert "a parallel step changed app.log" in project.run("trimming")["error"]
+    assert "or overwritten app.log" in project.run("trimming")["error"]
     project.apply(workflow("trimming", "a>b", a=trim, b=trim, c="echo c >> app.log"))
     project.succeed("trimming")
     assert stored(project, "trimming", "app.log").split() == ["x", "x", "c"]
+
+
+def test_parallel_steps_may_not_both_use_a_log_as_a_list(project):
+    line = "grep -q new done.log || echo new >> done.log"
+    project.apply(workflow("listed", a="echo old > done.log"))
+    project.succeed("listed")
+    project.apply(workflow("listed", a=line, b=line))
+    assert "also read, rotated, shortened or overwritten done.log" in project.run("listed")["error"]
 
 
 def test_a_run_removes_the_lines_that_it_found_while_other_runs_append(project, tmp_path):
@@ -263,14 +271,15 @@ def test_a_repair_reuses_a_step_whose_files_are_its_own_or_logs(project, tmp_pat
     report = f"echo x >> etl.log; ! [ -e {tmp_path}/fail ] && cat $CHRONOS_DATE.csv"
     document = workflow("logging", "load>a", "load>b", load=load, a=report, b=report)
     project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
-    project.repair("logging", "--date", day(8))
+    for ago in (9, 8):
+        project.repair("logging", "--date", day(ago))
     (tmp_path / "fail").touch()
     for ago in range(7, 2, -1):
         project.try_ctl("job", "run", "logging", "--date", day(ago), "--wait", "1m")
     (tmp_path / "fail").unlink()
     project.repair("logging", "--date", day(2))
-    project.ctl("repair", "logging", "--since", "9d", "--yes", "--wait")
-    days = [day(ago) for ago in range(8, 1, -1)]
+    project.ctl("repair", "logging", "--since", "8d", "--yes", "--wait")
+    days = [day(ago) for ago in range(9, 1, -1)]
     assert (tmp_path / "loaded").read_text().split() == days
     assert [stored(project, "logging", f"{each}.csv").strip() for each in days] == days
     assert sorted(stored(project, "logging", "etl.log").split()) == days + ["x"] * 2 * len(days)
@@ -468,7 +477,8 @@ def test_a_redaction_deletes_a_folder_s_logs_and_names_its_data(project, tmp_pat
 
 def test_a_week_of_parallel_steps_rotates_a_log_that_a_redaction_then_searches(project, tmp_path):
     project.write({"write.py": ROTATING})
-    steps = {name: f"python3 write.py {name} {tmp_path}/day" for name in "abc"}
+    append = f"for i in 0 1 2; do echo day$(cat {tmp_path}/day)-$N-line$i >> app.log; done"
+    steps = {"a": f"python3 write.py a {tmp_path}/day", **{n: f"N={n}; {append}" for n in "bc"}}
     project.apply(workflow("rotating", **steps))
     for number in range(7):
         (tmp_path / "day").write_text(str(number))

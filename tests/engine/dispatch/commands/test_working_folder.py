@@ -184,20 +184,16 @@ async def test_a_log_gets_the_lines_of_parallel_steps_once(machine, origin):
 
 ROTATE = "mv app.log.1 app.log.2; echo $N >> app.log; mv app.log app.log.1; echo $N$N > app.log"
 APPEND = "echo $N >> app.log"
-ROTATE_BY_NAME = "echo $N >> app.log; mv app.log app.$N.log; printf '%s\\n' $N$N old > app.log"
 FILTER = "{ echo new$N; sort -r app.log; } > tmp; mv tmp app.log"
 
 
 @pytest.mark.parametrize(
     ("lines", "expected"),
     [
-        ((ROTATE, ROTATE, ROTATE), "a aa b bb c cc old older"),
         ((APPEND, ROTATE, APPEND), "a b bb c old older"),
         ((APPEND, "rm app.log"), "a older"),
         ((APPEND, "echo $N > app.log"), "a b older"),
-        ((ROTATE_BY_NAME, ROTATE_BY_NAME), "a aa b bb old old old older"),
         ((APPEND, FILTER, APPEND), "a c newb old older"),
-        (("mv app.log.1 app$N.log",) * 2, "old older"),
         (("cp app.log app-copy.log",) * 2, "old old old older"),
     ],
 )
@@ -215,22 +211,22 @@ async def test_a_step_rotates_or_deletes_only_the_lines_that_it_found(machine, l
 @pytest.mark.parametrize(
     ("line", "expected"),
     [
-        (APPEND, ["APPENDED_UNREAD"]),
-        ("grep -q x app.log || echo x >> app.log", ["APPENDED"]),
+        (APPEND, ["ONLY_APPENDED"]),
+        ("grep -q x app.log || echo x >> app.log", ["READ_AND_APPENDED"]),
         ("echo x > new.log", ["APPENDED"]),
+        ("{ echo header; echo x; } > rejects.log", ["APPENDED"]),
         ("touch app.log; cat app.log", []),
-        (ROTATE, ["ROTATED"] * 3),
-        (ROTATE_BY_NAME, ["ROTATED"] * 2),
-        ("rm app.log.1; ln -s app.log latest.log", ["ROTATED"] * 2),
+        ("mv app.log app.log.1", ["APPENDED", "EDITED"]),
         (FILTER, ["EDITED"]),
         ("echo x > app.log", ["EDITED"]),
         ("gzip app.log", ["EDITED"]),
     ],
 )
 async def test_a_change_says_how_much_it_depends_on_the_log_that_it_found(machine, line, expected):
-    await machine.output("echo older > app.log.1; echo old > app.log")
+    for _ in range(2):
+        await machine.output("echo header > rejects.log; echo old >> app.log")
     changes = (await machine.run(f"N=a; {line}")).folder
-    assert [change.name for change in changes.logs.values()] == expected
+    assert sorted(change.name for change in changes.logs.values()) == expected
 
 
 async def test_a_step_deletes_the_lines_of_its_branch_and_not_of_another(machine):
