@@ -11,7 +11,14 @@ from typing import Any, Final, Literal, NamedTuple
 from app.writes.gate import Gate
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
-from app.writes.renames import check_id_is_unused, former_name, job_for, refuse_undeclared_rename
+from app.writes.renames import (
+    check_id_is_unused,
+    enabled_by_former_name,
+    former_name,
+    job_for,
+    refuse_former_name,
+    refuse_undeclared_rename,
+)
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.model.jobs.dependencies import (
@@ -105,6 +112,7 @@ async def plan_jobs(
         await gate.proposer.barrier()
         stored = [job_for(gate.view, document) for document in documents]
     claims = Counter(job.id for job in stored if job)
+    renamed = enabled_by_former_name(gate.view, claims) if None in stored else {}
     plan = JobPlan()
     for index, (document, before) in enumerate(zip(documents, stored, strict=True)):
         options: dict[str, Any] = {"actor": actor, "request_id": f"dry:{index}", "dry_run": True}
@@ -112,6 +120,7 @@ async def plan_jobs(
             if before is None:
                 check_id_is_unused(gate.view, document)
                 (after,) = await gate.jobs.create([document], **options)
+                refuse_former_name(document, after.spec, renamed, actor)
                 if is_whole:
                     refuse_undeclared_rename(gate.view, document, after.spec, claims)
             else:

@@ -8,6 +8,7 @@ from typing import Any
 
 from msgspec import json, structs
 
+from app.writes.references import is_visible
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.pipelines import pipeline_file
@@ -53,6 +54,24 @@ def check_rename_has_effect(view: View, job: Job, document: Mapping[str, Any]) -
         reason = f"{old} still {state}, and cannot be renamed, because {new} exists too"
         hint = f"delete {new} to keep the history of {old}, or else delete {old}"
         raise InvalidDocument([Problem("renamed_from", reason, hint)])
+
+
+def enabled_by_former_name(view: View, applied: Collection[str]) -> dict[str, Job]:
+    """Return the enabled jobs that have been renamed or moved, except those with some IDs."""
+    jobs = (job for job in view.jobs() if job.enabled and job.id not in applied)
+    return {name: job for job in jobs for name in job.former_names}
+
+
+def refuse_former_name(
+    document: Mapping[str, Any], new: JobSpec, renamed: Mapping[str, Job], actor: str
+) -> None:
+    """Refuse a new job from a file that was not edited when its job was renamed or moved."""
+    job = renamed.get(f"{new.namespace}/{new.name}")
+    if job and document.get("renamed_from", "") is not None:
+        name = f"{job.namespace}/{job.name}" if is_visible(actor, job) else "in another namespace"
+        reason = f"the job {new.name} is now {name}, and both would run"
+        hint = "write its present name and namespace, or add renamed_from: null for a second job"
+        raise InvalidDocument([Problem("name", reason, hint)])
 
 
 def refuse_undeclared_rename(

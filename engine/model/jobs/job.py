@@ -618,6 +618,8 @@ class Job(Value, frozen=True, kw_only=True):
     """With `covers`, the latest decided fire time at the last edit of the schedule or zone."""
     derived_versions: int = 0
     """How many of the latest versions only follow from edits of upstream jobs."""
+    former_names: tuple[str, ...] = ()
+    """Its latest `namespace/name` before renames and moves, which a file may still have."""
 
     def is_unedited_since(self, version: int) -> bool:
         """Return whether a version is current, apart from what edits of upstream jobs changed."""

@@ -52,6 +52,7 @@ from engine.state.rules.slots import reject_over_job_quota
 from engine.state.rules.worker_queue import requeue_waiting_runs
 from engine.state.state import State, full_name
 
+FORMER_NAMES_MAX = 5
 _PUBLIC_FIELD_NAMES = {"timeout_us": "timeout", "target": "dispatch"}
 
 
@@ -190,7 +191,15 @@ def _next_version(state: State, job: Job, command: UpdateJob, context: Context) 
         pinned=_pins_after(job, command),
         past_dating=(handover and handover.past_dating) or job.past_dating,
         decided_us=(handover and handover.decided_us) or job.decided_us,
+        former_names=_former_names(state, job, command.spec),
     )
+
+
+def _former_names(state: State, job: Job, spec: JobSpec) -> tuple[str, ...]:
+    has_same_name = (spec.namespace, spec.name) == (job.namespace, job.name)
+    if has_same_name or not state.rules.follows_renames_in_texts:
+        return job.former_names
+    return (*job.former_names, full_name(job.namespace, job.name))[-FORMER_NAMES_MAX:]
 
 
 def _end_fire_times(

@@ -35,6 +35,18 @@ async def test_a_dependent_still_reads_the_outputs(pipeline, name, reference):
     assert pipeline.done == ["extract/11", "load/extract_11"]
 
 
+@pytest.mark.parametrize("edit", [{"name": "fetch"}, {"namespace": "web"}])
+async def test_a_file_with_the_former_name_creates_no_second_job(pipeline, edit):
+    old = document("extract", schedule="0 2 * * *")
+    await pipeline.call("jobs/apply", {"jobs": [old]})
+    await pipeline.edit("extract", **edit)
+    assert "is now " in str(await pipeline.call("jobs/apply", {"jobs": [old]}, status=400))
+    pipeline.run_until("11 09:00")
+    assert pipeline.done == ["extract/11"]
+    second = await pipeline.call("jobs/apply", {"jobs": [old | {"renamed_from": None}]})
+    assert second["jobs"][0]["result"] == "created"
+
+
 async def test_a_file_renames_a_job_once(pipeline):
     before = [document("extract", schedule="0 2 * * *"), document("load", dependencies=["extract"])]
     first = (await pipeline.call("jobs/apply", {"jobs": before}))["jobs"][0]
