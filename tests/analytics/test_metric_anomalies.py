@@ -459,3 +459,16 @@ def test_a_noisy_hourly_load_that_halves_is_found_within_hours(seed):
     assert ever(rows, HOUR_US) == []
     rows[-8:] //= 2
     assert len(latest(rows=rows, gap_us=HOUR_US)) == 1
+
+
+@pytest.mark.parametrize("good_runs", [3, 6, 7, 15, 19, 20])
+@pytest.mark.parametrize(
+    ("gap_us", "entries", "needed"), [(DAY_US, 1, 7), (DAY_US, 4, 7), (HOUR_US, 1, 20)]
+)
+def test_lost_rows_alert_after_the_documented_number_of_runs(gap_us, entries, needed, good_runs):
+    runs = series(np.full(good_runs + 1, 6_000), "", gap_us)
+    fire, item = np.divmod(np.arange(len(runs) * entries), entries)
+    values = np.append(np.full(len(fire) - 1, 200.0), 0)
+    rows = replace(Runs.of_values(runs.at_us[fire], values), metric="rows", item=item)
+    found = watch("job", runs, int(runs.at_us[-1]), metrics=metric_pairs([rows], [], runs))
+    assert any(anomaly.is_data_loss for anomaly in found) is (good_runs >= needed)

@@ -90,7 +90,8 @@ def anomalies(
     judged = f"Detector: {data['detector']} ({title.lower()}), in {metric or data['unit']}."
     available = len(data["runs"])
     if metric and not data["enough"] and available >= data["least"]:
-        lines = [judged, "No range is expected: the metric always grows, is often zero or is new."]
+        reasons = "always grows, is often zero, or has too few runs (a frequent job needs 21)"
+        lines = [judged, f"No range is expected: the metric {reasons}."]
     elif not data["enough"]:
         lines = [judged, f"Not enough data: {available} of {data['least']} required runs."]
     else:
