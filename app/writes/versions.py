@@ -14,7 +14,22 @@ from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.following import COPIED_FIELDS
 from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
+from engine.model.validation.texts import request_texts, texts_in
 from engine.state.view import View
+
+
+def kept_credentials(restored: Document, spec: JobSpec) -> list[str]:
+    """Return the fields in which a rollback to a recorded document has kept a present credential.
+
+    The history has only `***`, so it is unknown whether the earlier credential was another one.
+    """
+    path = "webhook" if spec.target is None else f"dispatch.{spec.protocol}"
+    present = {f"{path}.{field}": text for field, text in request_texts(spec)}
+    return [
+        field
+        for field, text in texts_in(restored)
+        if HIDDEN in text and present.get(field, text) != text
+    ]
 
 
 class Versions:

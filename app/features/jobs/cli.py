@@ -335,8 +335,10 @@ def rollback(
         data = client.jobs.roll_back(ref, version)
     write(
         f"{reference(data['job'])} is now version {data['new_version']}, "
-        f"a copy of version {version}"
+        f"a copy of version {version}{' except for its credentials' if data['kept'] else ''}"
     )
+    if kept := ", ".join(data["kept"]):
+        write(f"The credentials in {kept} keep their current values: earlier ones are not stored.")
 
 
 @app.command()

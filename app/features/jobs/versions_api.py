@@ -16,6 +16,7 @@ from app.api.routing import ApiRouter, needs
 from app.features.executions import queries
 from app.features.jobs.documents import job_model
 from app.features.jobs.versions_schemas import JobVersion, JobVersions, RolledBack
+from app.writes.versions import kept_credentials
 
 router = ApiRouter(
     prefix="/api/v1/jobs",
@@ -62,12 +63,13 @@ async def read_version(request: Request, ref: str, number: Number) -> Reply[JobV
 async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Reply[RolledBack]:
     """Restore an earlier version of a job as its newest version.
 
-    Secrets keep their current values.
+    Credentials keep their current values, and `kept` lists their fields.
     """
     services = services_of(request)
     job = find_job(services, ref)
     await catch_up(request)
-    if await run_in_threadpool(services.queries.version, job.id, number) is None:
+    recorded = await run_in_threadpool(services.queries.version, job.id, number)
+    if recorded is None:
         raise not_found(
             "version", str(number), f"list the versions with: chronosctl history job {ref}"
         )
@@ -79,6 +81,7 @@ async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Rep
             "job": job_model(services, changed),
             "rolled_back_from": before,
             "new_version": changed.version,
+            "kept": kept_credentials(recorded["config"], changed.spec),
         }
     )
 

@@ -51,3 +51,5 @@ class RolledBack(ResponseModel):
     job: Job
     rolled_back_from: int
     new_version: int
+    kept: list[str]
+    """The fields whose credentials keep their current values. Earlier ones are not stored."""

@@ -137,6 +137,7 @@ def apply(
     if any(row["result"] == "refused" for row in results):
         raise typer.Exit(REFUSED)
     if dry_run:
+        print_notice("dry run: nothing was changed")
         exit_if_changed(context, results, REFUSED)
 
 

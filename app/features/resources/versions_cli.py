@@ -100,6 +100,8 @@ def rollback(
     plural = versioned_plural_of(kind)
     with connected(context) as client:
         done = client.request("POST", f"{_versions_root(plural, ref)}/rollback/{version}")
-    write(f"{kind} {ref} is now version {done['new_version']}, a copy of version {version}")
-    if secrets := done.get("kept"):
+    secrets = done["kept"]
+    copy = f"a copy of version {version}{' except for its credentials' if secrets else ''}"
+    write(f"{kind} {ref} is now version {done['new_version']}, {copy}")
+    if secrets:
         write(f"{', '.join(secrets)} not rolled back: earlier secret values are not stored")

@@ -28,6 +28,7 @@ def test_a_directory_of_resources_is_applied_listed_and_deleted(run: Run, tmp_pa
     planned = run("apply", "-f", str(tmp_path), "--dry-run")
     assert planned.exit_code == 1
     assert planned.output.count("created") == 3
+    assert "dry run: nothing was changed" in planned.stderr
     assert run("apply", "-f", str(tmp_path)).exit_code == 0
     assert run("apply", "-f", str(tmp_path), "--dry-run").exit_code == 0
     assert "channels:\n- ops\n" in run("get", "rule", "night").output
@@ -136,3 +137,13 @@ def test_a_rejected_edit_is_saved_to_a_file_with_its_errors(
     assert run("history", "job", "a").exit_code == 0
     monkeypatch.setenv("VISUAL", "/nowhere/vi")
     assert "set EDITOR" in run("edit", "job", "a").stderr
+
+
+@pytest.mark.parametrize("command", [("job", "rollback"), ("rollback", "job")])
+def test_a_rollback_says_that_it_keeps_a_credential(run: Run, command: tuple[str, ...]) -> None:
+    for token in ("first", "second"):
+        job = {"name": "ping", "schedule": "@daily", "url": f"http://127.0.0.1:9/?token={token}"}
+        assert run("apply", "-f", "-", stdin=json.dumps(job)).exit_code == 0
+    output = run(*command, "default/ping", "1").output
+    assert "a copy of version 1 except for its credentials" in output
+    assert "webhook.url" in output
