@@ -1,4 +1,4 @@
-"""Redacts the passwords of commands from the runs that an earlier release recorded.
+"""Redacts the passwords and tokens written in jobs from the runs that an earlier release recorded.
 
 Today's runs redact those themselves. The user has not asked for this redaction, so a file with a
 password is withheld from readers instead of being deleted.
@@ -23,6 +23,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.files.store import ContentId
 from engine.history.readable import fetch_all
+from engine.model.credentials.sealed_jobs import texts_to_redact
 from engine.model.jobs.hidden_commands import commands_of, sensitive_texts
 from engine.state.messages.audit import FinishPasswordRedaction
 
@@ -77,8 +78,11 @@ class EarlierPasswordRedactor:
         require_history(node)
         for job_id, text in fetch_all(node.history, "SELECT job_id, text FROM former_passwords"):
             texts_by_job[job_id].add(text)
-        for job in node.view.jobs():  # it may have been saved during a rolling upgrade
-            if texts := sensitive_texts(commands_of(node.view.opened(job).spec.target).values()):
+        # The history never had a request's tokens, and lacks the passwords of a rolling upgrade.
+        for job in node.view.jobs():
+            spec = node.view.opened(job).spec
+            passwords = sensitive_texts(commands_of(spec.target).values())
+            if texts := [*passwords, *texts_to_redact(spec)]:
                 texts_by_job[job.id].update(texts)
         groups = defaultdict[frozenset[str], list[JobId]](list)
         for job_id, own_texts in texts_by_job.items():
@@ -121,4 +125,4 @@ class EarlierPasswordRedactor:
 
     def _reason(self, content: ContentId) -> str:
         path = self._node.dispatch.contents.path(content).relative_to(self._node.data_dir)
-        return f"it has its command's password (an administrator finds it in a node's {path})"
+        return f"it has its job's credential (an administrator finds it in a node's {path})"

@@ -50,6 +50,9 @@ _CLASS_CHANGE: Final = re.compile(r"(?=[a-z][A-Z0-9]|[A-Z][0-9]|[0-9][A-Za-z]|[A
 _CLASS_CHANGES_MIN: Final = 0.2
 """Changes between cases and digits per character. Random base64 has about 0.5, a path few."""
 _KEY_LENGTH_MIN: Final = 16
+_DIGIT_BOUNDARY: Final = re.compile(r"(?=[A-Za-z][0-9]|[0-9][A-Za-z])")
+_DIGIT_BOUNDARIES_MIN: Final = 4
+"""Changes between letters and digits in a short key. A name such as `sales2027q1` has fewer."""
 
 
 def is_credential(name: str, value: str) -> bool:
@@ -74,6 +77,17 @@ def is_credential(name: str, value: str) -> bool:
     stem = words if is_sensitive(name) else _key_stem(name)
     is_any_key = stem.endswith("key") and not _CREDENTIAL.search(stem)
     return looks_generated(value) and (not is_any_key or len(value) >= _KEY_LENGTH_MIN)
+
+
+def is_random_key(name: str, value: str) -> bool:
+    """Return whether a key is too random to be ordinary data, even if it is short.
+
+    >>> is_random_key("X-Cron-Key", "k9x2m4p7q1"), is_random_key("X-Report-Key", "sales2027q1")
+    (True, False)
+    """
+    if not is_sensitive(name) or _ORDINARY.search(" ".join(words_of(name))):
+        return False
+    return looks_generated(value) and len(_DIGIT_BOUNDARY.findall(value)) >= _DIGIT_BOUNDARIES_MIN
 
 
 def is_token_name(name: str) -> bool:

@@ -22,7 +22,12 @@ from engine.model.credentials.command_passwords import (
     passwords_in_command,
     written_into,
 )
-from engine.model.credentials.recognition import generated_words, is_credential, is_literal
+from engine.model.credentials.recognition import (
+    generated_words,
+    is_credential,
+    is_literal,
+    is_random_key,
+)
 from engine.model.credentials.redaction import Change, is_sensitive, map_url_secrets
 from engine.model.credentials.references import REFERENCE, SECRETS
 from engine.model.expressions.expression import EXPRESSION
@@ -80,14 +85,14 @@ def spec_to_send(spec: JobSpec, cipher: Cipher | None) -> tuple[JobSpec, list[st
         texts = {name: cipher.open(text, LABEL) for name, text in spec.sealed.items()}
     except ChronosError as error:
         raise Undecryptable(str(error)) from None
-    redacted = [
-        part
-        for name, placeholder in _credentials(spec)
-        if placeholder in texts
-        for part in _secret_parts(name, texts[placeholder])
-        if not may_be_ordinary_data(part)
-    ]
-    return structs.replace(_replaced(spec, texts), sealed={}), [*dict.fromkeys(redacted)]
+    opened = structs.replace(_replaced(spec, texts), sealed={})
+    return opened, texts_to_redact(opened)
+
+
+def texts_to_redact(opened: JobSpec) -> list[str]:
+    """Return the parts of a request's credentials to redact if its target echoes them."""
+    parts = (part for name, text in _credentials(opened) for part in _secret_parts(name, text))
+    return [part for part in dict.fromkeys(parts) if not may_be_ordinary_data(part)]
 
 
 def with_stored_seals(spec: JobSpec, stored: JobSpec, cipher: Cipher | None) -> JobSpec:
@@ -124,7 +129,7 @@ def _secret_parts(name: str, text: str) -> Iterator[str]:
     if name == _URL_LOGIN:
         user, _, password = text.partition(":")
         yield from (password or user, unquote(password or user))
-    elif is_credential(name, text):
+    elif is_credential(name, text) or is_random_key(name, text):
         token = text.rpartition(" ")[2]  # after a scheme such as `Bearer`
         yield from (text, token, unquote(token), *generated_words(text))
 

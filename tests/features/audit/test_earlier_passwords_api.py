@@ -1,4 +1,4 @@
-"""An upgrade redacts the passwords of commands from the runs that an earlier release recorded."""
+"""An upgrade redacts the credentials of jobs from the runs that an earlier release recorded."""
 
 import json
 import re
@@ -8,6 +8,7 @@ import pytest
 
 from app.features.audit.earlier_passwords import EarlierPasswordRedactor
 from app.features.logs.redaction import RedactionApplier
+from app.features.secrets.stored_jobs import StoredJobSealer
 from app.writes import jobs as job_writes
 from engine.core.errors import NotReady
 from engine.files.store import Area
@@ -121,7 +122,7 @@ async def test_a_file_of_an_open_workflow_s_step_is_withheld(node, monkeypatch):
     await redact(node)
     assert node.api_node.store.view.execution(run)
     refusal = await node.client.get(f"/api/v1/executions/{step}/files/download?name=env.txt")
-    assert "its command's password" in refusal.text
+    assert "its job's credential" in refusal.text
 
 
 async def test_a_file_with_a_password_is_withheld_and_none_is_deleted(node, monkeypatch):
@@ -150,7 +151,7 @@ async def test_an_open_run_is_redacted_when_it_ends(node, monkeypatch):
     store_files(node, {"env.txt": SECRET.encode()})
     assert await redact(node)
     refusal = await node.client.get(f"/api/v1/executions/{run}/files/download?name=env.txt")
-    assert "its command's password" in refusal.text
+    assert "its job's credential" in refusal.text
 
 
 async def test_a_file_that_cannot_be_fetched_delays_nothing_else(node, monkeypatch):
@@ -182,3 +183,20 @@ async def test_a_held_run_waits_until_its_hold_is_lifted(node, monkeypatch):
 async def test_a_new_cluster_has_nothing_to_redact(api_node, client):
     await Node(api_node, client).run()
     assert not api_node.store.view.unredacted_until_us
+
+
+@pytest.mark.parametrize("is_sealed", [False, True])
+async def test_an_echoed_token_of_a_request_is_redacted(node, monkeypatch, is_sealed):
+    url = "http://127.0.0.1:9/run?token=heron7url&key=orders.csv"
+    webhook = {"url": url, "headers": {"Authorization": "Bearer heron7header"}}
+    started = await node.start(command=None, webhook=webhook)
+    echo = "got heron7url and heron7header for orders.csv"
+    run = node.end(started, echo, outcome=AttemptOutcome.SUCCESS, error="")
+    upgrade(node, monkeypatch)
+    if is_sealed:
+        node.api_node.store.view.cipher = node.api_node.keyring
+        await StoredJobSealer(node.api_node.context).run()
+    assert bool(node.api_node.store.view.job_ciphertexts()) is is_sealed
+    assert await redact(node)
+    assert "heron7" not in node.rows(run)
+    assert "got *** and *** for orders.csv" in node.rows(run)
