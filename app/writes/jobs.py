@@ -30,6 +30,7 @@ from app.writes.renames import (
 from app.writes.secret_holders import holders_after, written_credentials
 from app.writes.secrets_in_values import check_secrets_in_values
 from app.writes.selectors import scoped_job
+from app.writes.step_cleanups import check_step_cleanups
 from app.writes.step_guarantees import check_step_guarantees
 from app.writes.timed_edits import TimedEdits
 from app.writes.visible_secrets import check_visible_secrets
@@ -254,6 +255,7 @@ class Jobs:
             check_command_passwords(spec, job)
             check_visible_secrets(spec, job)
             check_step_guarantees(self._view, spec, job, {})
+            check_step_cleanups(self._view, spec)
             check_early_readers(spec, job)
             check_secrets_in_values(spec)
         spec = resolved_follower(self._view, spec, document, job)
@@ -519,6 +521,7 @@ class Jobs:
                     check_command_passwords(spec, kept)
                     check_visible_secrets(spec, kept)
                     check_step_guarantees(self._view, spec, kept, unsaved)
+                    check_step_cleanups(self._view, spec)
                     check_early_readers(spec, None)
                     check_secrets_in_values(spec)
                     identity = ReplicatedJobData(

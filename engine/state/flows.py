@@ -9,6 +9,7 @@ from engine.core.ids import ExecutionId, Instant
 from engine.model.runs.execution import AttemptOutcome
 from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import Graph, Step, StepStatus
+from engine.state.levels import Rules
 
 
 @dataclass(slots=True)
@@ -59,7 +60,7 @@ class Flow:
         scheduled_us: the scheduled time of the run that this run resumes, or 0.
         known_entries: the reused outputs of fan-out steps that have no list yet, by entry key.
         sub_runs: where unfinished sub-workflows continue, by step and entry key.
-        in_doubt: an `at_most_once` step that may have had its effect. It rules out a retry.
+        in_doubt: a step that may have had an effect which must not repeat. It rules out a retry.
         abort: set while the run only cleans up.
         is_draining: set with `abort` if not even cleanup steps or compensations may start.
         unconfirmed: a step whose work may still be running. A failure of the run is then unknown.
@@ -98,15 +99,18 @@ class Flow:
         """Return whether another step may read the output of the step `node`."""
         return self.keeps_all_outputs or node in graph.read
 
-    def unhandled_failures(self, graph: Graph) -> list[str]:
-        """Return the failed steps that fail the workflow run, because no edge handles them."""
-        return [name for name in self.failed if not graph.handles_failure(name)]
+    def unhandled_failures(self, graph: Graph, rules: Rules) -> list[str]:
+        """Return the failed steps that fail the workflow run, because nothing made up for them."""
+        if not rules.fails_runs_after_handlers:
+            return [name for name in self.failed if not graph.handlers_of(name)]
+        skipped = {name for name, step in self.steps.items() if step.status is StepStatus.SKIPPED}
+        return [name for name in self.failed if not graph.handles_failure(name, skipped)]
 
-    def failed_only_by(self, cause: dict[str, int], graph: Graph) -> bool:
+    def failed_only_by(self, cause: dict[str, int], graph: Graph, rules: Rules) -> bool:
         """Return whether there are unhandled failures, and `cause` counts all of them by step."""
         failures = {
             name: len(self.items[name].failed) if name in self.items else 1
-            for name in self.unhandled_failures(graph)
+            for name in self.unhandled_failures(graph, rules)
         }
         return bool(failures) and failures.items() <= cause.items()
 

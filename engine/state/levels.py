@@ -37,6 +37,7 @@ class LiveRules:
         self.holds_back_built_in_alerts: Final = level >= 8
         self.notes_emptied_backups: Final = level >= 8
         self.presumes_undone_steps: Final = level >= 8
+        self.fails_runs_after_handlers: Final = level >= 8
         self.notes_abandoned_events: Final = level >= 8
 
 

@@ -43,7 +43,7 @@ class FailedSteps:
         return cause
 
     def _first_unhandled(self, event: ExecutionEnded) -> FailedStep | None:
-        """Return the first failed step in a workflow's last attempt that no edge handles."""
+        """Return the first failed step in a workflow's last attempt that nothing makes up for."""
         graph, result = graph_of(event.job), event.result
         if result is None or result.outcome is not AttemptOutcome.FAILED:
             return None

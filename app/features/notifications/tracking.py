@@ -173,7 +173,8 @@ def _has_succeeded_since(
     if last.scheduled_us == failure.fire_us and is_step(job_id):
         # The run in which the step failed succeeded: it retried the step, or handled the failure.
         workflow = view.job(workflow_id(job_id))
-        return not (workflow and graph_of(workflow).handles_failure(job_id.partition(".")[2]))
+        graph = workflow and graph_of(view.as_upgraded(workflow))
+        return not (graph and graph.handles_failure(job_id.partition(".")[2]))
     return last.scheduled_us >= failure.fire_us
 
 

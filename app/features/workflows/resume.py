@@ -202,6 +202,8 @@ class ResumePlanner:
         sub_runs, sub_risks = self._plan_sub_runs(job, past, values, options)
         changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks])
         changes.add_missing_files(self._steps_without_files(past))
+        # A step can be reused only together with the steps before it.
+        intact = {*options.reuse}.union(*map(graph.preceding, options.reuse))
         repeats_of = partial(
             steps_to_repeat,
             graph,
@@ -211,7 +213,7 @@ class ResumePlanner:
             requested=options.restart_from,
             marked=marked,
             outdated=outdated_steps(graph, past.steps, past.start.steps).difference(work.marks),
-            intact=options.reuse if self._view.rules().presumes_undone_steps else graph.nodes,
+            intact=intact if self._view.rules().presumes_undone_steps else graph.nodes,
         )
         repeats = changes.propagate(repeats_of, unsuccessful)
         changed = {
@@ -227,6 +229,7 @@ class ResumePlanner:
         step_risks = StepRisks(self._view, job, past, self._is_deleted)
         risks += [*sub_risks, *step_risks.of_ambiguous_ends(), *step_risks.of_removed_steps()]
         risks += step_risks.of_duplicates(repeats.duplicated - {*marks}, marked, changed)
+        risks += step_risks.of_cleanups(repeats.cleaned_up)
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changed
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")

@@ -46,6 +46,16 @@ class StepRisks:
             elif node in marked:
                 yield f"step {node} was marked or repaired but would run again, because {reason}"
 
+    def of_cleanups(self, cleaned_up: Mapping[str, str]) -> Iterator[str]:
+        """Yield a risk for each step without `undoes`, given the steps that it may have undone."""
+        nodes = graph_of(self._job).nodes
+        for cleanup in sorted({*cleaned_up.values()}):
+            steps = ", ".join(node for node in nodes if cleaned_up.get(node) == cleanup)
+            yield (
+                f"step {cleanup} may have undone {steps}; give it undoes: STEP or undoes: [], "
+                f"or resume {self._past.id} with --from STEP to repeat or --reuse STEP to keep them"
+            )
+
     def of_removed_steps(self) -> Iterator[str]:
         """Yield a risk for each `at_most_once` step that may be back under another name."""
         nodes, earlier, work = graph_of(self._job).nodes, self._past.graph.nodes, self._past.work

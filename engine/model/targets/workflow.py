@@ -79,7 +79,10 @@ class Node(Checked):
     """The step that this step undoes, if that step succeeded and the workflow run fails."""
     undoes: str | tuple[str, ...] = ""
     """The earlier step or steps that this cleanup step undoes, or [] for none. A resume or retry
-    repeats them if work before the cleanup must run again. By default, it repeats all of them."""
+    repeats them if work before the cleanup must run again. Required if the workflow has retries."""
+    recovers: bool = False
+    """The step makes up for the failure that its `failure` edge leads from, so that the run can
+    still succeed."""
     position: Position | None = None
     """Where the editor shows the step."""
     timeout: Duration = ""
@@ -296,7 +299,10 @@ class WorkflowSteps(Options):
             before[edge.target_node].append(edge.source_node)
         if cycle := _cycle(before):
             raise ValueError(f"the steps form a cycle: {' -> '.join(cycle)}")
+        handlers = {edge.target_node for edge in self.edges if edge.condition == "failure"}
         for name, node in self.nodes.items():
+            if node.recovers and name not in handlers:
+                raise ValueError(f"{name} has recovers: true, but no failure edge leads to it")
             for step in node.undone_steps or ():
                 if not _precedes(step, name, before):
                     raise ValueError(f"{name} undoes {step[:70]!r}, which is not an earlier step")

@@ -8,7 +8,7 @@ from graphlib import TopologicalSorter
 from typing import Any, NamedTuple
 
 from engine.core.graphs import reachable
-from engine.model.workflows.workflow import Graph, does_work
+from engine.model.workflows.workflow import Graph, does_work, runs_after_failure
 
 
 class Repeats(NamedTuple):
@@ -19,6 +19,7 @@ class Repeats(NamedTuple):
         duplicated: those whose effect was not undone, and that neither the user nor an edge from a
             failed step asks to repeat. An `at_most_once` step among them needs the user's consent.
         cleaned_up: those that a cleanup step without `undoes` may have undone, with that step.
+            Only the user can know, so they rule out a retry, and a resume needs the user's consent.
     """
 
     steps: set[str]
@@ -108,7 +109,7 @@ def _presumed_setups(
     for first in undeclared(graph.before) if candidates else ():
         join = graph.nodes[first].condition
         if not any(
-            edge.node in running and _runs_after_failure(join, edge.when)
+            edge.node in running and runs_after_failure(join, edge.when)
             for edge in graph.before[first]
         ):
             continue
@@ -119,19 +120,20 @@ def _presumed_setups(
     return presumed
 
 
+def undeclared_cleanups(graph: Graph) -> list[str]:
+    """Return the steps without `undoes` that could leave a retry in doubt about earlier steps."""
+    steps = {*graph.nodes}
+    return sorted({*_presumed_setups(graph, steps, steps, steps).values()})
+
+
 def with_harmless_cleanups(workflow: Mapping[str, Any]) -> dict[str, Any]:
     """Return the nodes of a workflow's document, in which a cleanup undoes only what it names."""
     nodes = dict(workflow["nodes"])
     for edge in workflow.get("edges", ()):
         node = nodes[name := edge["target_node"]]
-        if _runs_after_failure(node.get("condition", ""), edge.get("condition", "")):
+        if runs_after_failure(node.get("condition", ""), edge.get("condition", "")):
             nodes[name] = node | {"undoes": node.get("undoes") or []}
     return nodes
-
-
-def _runs_after_failure(join: str, when: str) -> bool:
-    """Return whether a step with the condition `join` follows a failure along an edge."""
-    return join.endswith("complete") or when in ("complete", "failure")
 
 
 def _reactions(
@@ -145,7 +147,7 @@ def _reactions(
     repeated = {*outdated}
     for name in filter(before.get, TopologicalSorter(before).static_order()):
         reacts = any(
-            _runs_after_failure(graph.nodes[name].condition, edge.when)
+            runs_after_failure(graph.nodes[name].condition, edge.when)
             and edge.node in affected
             and (edge.node in repeated or edge.node not in succeeded)
             for edge in graph.before[name]

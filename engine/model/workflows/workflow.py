@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from itertools import chain
 from typing import Final, NamedTuple
@@ -161,9 +161,40 @@ class Graph:
             if name not in self.before and not node.compensates
         ]
 
-    def handles_failure(self, node: str) -> bool:
-        """Return whether a step has an outgoing `failure` edge."""
-        return any(after.when == "failure" for after in self.after.get(node, ()))
+    def handlers_of(self, node: str) -> list[str]:
+        """Return the steps that a step's `failure` edges lead to."""
+        return [edge.node for edge in self.after.get(node, ()) if edge.when == "failure"]
+
+    def handles_failure(self, node: str, skipped: Container[str] = ()) -> bool:
+        """Return whether the steps that are not `skipped` make up for the failure of a step.
+
+        A handler does so if it has `recovers`, or if its branch leads to a step that otherwise
+        needs the failed step's success. If one of those fails too, that is a new failure.
+        """
+
+        def started_after(step: str) -> list[str]:
+            return [edge.node for edge in self.after.get(step, ()) if edge.node not in skipped]
+
+        handlers = [name for name in self.handlers_of(node) if name not in skipped]
+        if any(self.nodes[name].recovers for name in handlers):
+            return True
+        dependents = self._dependents(node) if handlers else set()
+        # A handler that also follows a success only reports the result, whatever it is.
+        fallbacks = (name for name in handlers if name not in dependents)
+        merged = dependents.intersection(reachable(fallbacks, started_after))
+        return any(not is_instant_step(self.nodes[name]) for name in merged)
+
+    def _dependents(self, node: str) -> set[str]:
+        """Return the steps that follow from a step's success, without handlers and cleanups."""
+
+        def after_success(step: str) -> list[str]:
+            return [
+                edge.node
+                for edge in self.after.get(step, ())
+                if not runs_after_failure(self.nodes[edge.node].condition, edge.when)
+            ]
+
+        return set(reachable(after_success(node), after_success))
 
     def with_descendants(self, nodes: Iterable[str]) -> set[str]:
         """Return the given steps and all steps downstream of them."""
@@ -192,6 +223,11 @@ class Graph:
 
 
 IncomingEdges = Mapping[str, Sequence[AdjacentStep]]
+
+
+def runs_after_failure(join: str, when: str) -> bool:
+    """Return whether a step with the condition `join` follows a failure along an edge."""
+    return join.endswith("complete") or when in ("complete", "failure")
 
 
 def bypasses(before: IncomingEdges, guard: AdjacentStep, edge: AdjacentStep) -> set[AdjacentStep]:

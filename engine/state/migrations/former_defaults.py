@@ -70,7 +70,7 @@ def with_former_defaults(job: Job) -> Job:
 def _with_explicit_steps(workflow: JobSpec) -> JobSpec:
     """Convert each inline step, both as its user wrote it and as it is sent."""
     assert workflow.target is not None
-    steps, nodes = dict(workflow.steps), with_harmless_cleanups(workflow.target.options)
+    steps, nodes = dict(workflow.steps), _with_explicit_handlers(workflow.target.options)
     is_pipeline = bool(pipeline_file(workflow))  # each step is one program, in any shell
     for name, step in workflow.steps.items():
         node = nodes[name]
@@ -81,6 +81,15 @@ def _with_explicit_steps(workflow: JobSpec) -> JobSpec:
         if step.protocol in COMMAND_PROTOCOLS:
             nodes[name] = _with_limits(nodes[name], step.timeout_us, step.retry_policy.max_attempts)
     return structs.replace(_with_options(workflow, {"nodes": nodes}), steps=steps)
+
+
+def _with_explicit_handlers(workflow: Document) -> Document:
+    """Return a workflow's nodes, in which each handler makes up for the failure that it follows."""
+    nodes = with_harmless_cleanups(workflow)
+    for edge in workflow.get("edges", ()):
+        if edge.get("condition") == "failure":
+            nodes[edge["target_node"]] = nodes[edge["target_node"]] | {"recovers": True}
+    return nodes
 
 
 def with_former_defaults_in(
@@ -100,7 +109,7 @@ def with_former_defaults_in(
     protocol = version["dispatch"]["type"]
     options = version["dispatch"][protocol]
     if protocol == WORKFLOW:
-        nodes = with_harmless_cleanups(options).items()
+        nodes = _with_explicit_handlers(options).items()
         implied = {"nodes": {name: _recorded_step(node, version, settings) for name, node in nodes}}
     else:
         implied = _implied_options(protocol, options)

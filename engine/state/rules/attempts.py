@@ -262,7 +262,7 @@ def _end_or_retry(
     failures = execution.failures + 1
     # A workflow is not retried if a user stopped it, or if that could repeat a step's effect.
     if execution.id in state.flows and (obstacle := retry_obstacle(state, execution)):
-        if is_stopped_by_user(state.flows[execution.id], sender):
+        if is_stopped_by_user(state.flows[execution.id], sender, state.rules):
             ended = end_execution(
                 sender, execution, Status.FAILED, result.error, at, result, code=Reason.USER
             )

@@ -152,7 +152,7 @@ def attribute_to_experiment(state: State, run: Execution, result: AttemptResult)
     is_injected, job = result.is_injected_failure, state.dispatched_version(run)
     if job.spec.is_workflow and result.outcome is not AttemptOutcome.SUCCESS:
         flow = state.flows[run.id]
-        is_injected = flow.failed_only_by(flow.injected, graph_of(job))
+        is_injected = flow.failed_only_by(flow.injected, graph_of(job), state.rules)
     return run.with_exposure(run.exposure.experiment, fails_attempt=is_injected)
 
 

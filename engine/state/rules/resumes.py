@@ -162,7 +162,7 @@ def _repeats(flow: Flow, graph: Graph, effective: set[str], rules: Rules) -> Rep
 def retry_obstacle(state: State, run: Execution) -> str:
     """Return why a failed workflow run must not be retried, as the end of its reason, or ""."""
     flow, workflow = state.flows[run.id], state.dispatched_version(run)
-    if is_stopped_by_user(flow, workflow):
+    if is_stopped_by_user(flow, workflow, state.rules):
         return STOPPED_SUFFIX
     if flow.stopped:
         return f"; not retried, because a user stopped step {next(iter(flow.stopped))}"
@@ -173,17 +173,20 @@ def retry_obstacle(state: State, run: Execution) -> str:
     graph = graph_of(workflow)
     # Compensations start because no retry follows, so they must not change the answer.
     effective = flow.effective.difference(graph.undoing.values())
-    for name in sorted(_repeats(flow, graph, effective, state.rules).duplicated):
+    repeats = _repeats(flow, graph, effective, state.rules)
+    if repeats.cleaned_up:  # the workflow was given retries after this run had started
+        return f"; not retried, because step {min(repeats.cleaned_up.values())} has no undoes"
+    for name in sorted(repeats.duplicated):
         if _is_at_most_once(state, workflow, name):
             return f"; not retried, because step {name} is at_most_once and would run again"
     return ""
 
 
-def is_stopped_by_user(flow: Flow, workflow: Job) -> bool:
+def is_stopped_by_user(flow: Flow, workflow: Job, rules: Rules) -> bool:
     """Return whether rejections and cancellations by users are all that made a run fail."""
     if not flow.stopped or flow.open or flow.abort:
         return False
-    return flow.failed_only_by(flow.stopped, graph_of(workflow))
+    return flow.failed_only_by(flow.stopped, graph_of(workflow), rules)
 
 
 def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
@@ -192,7 +195,7 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     assert part is not None
     inner = state.flows.get(step.id) if event.job.spec.is_workflow else None
     is_cancelled = event.reason_code is Reason.CANCELLED
-    is_stopped = is_cancelled or (inner and is_stopped_by_user(inner, event.job))
+    is_stopped = is_cancelled or (inner and is_stopped_by_user(inner, event.job, state.rules))
     if is_stopped and state.rules.remembers_stopped_steps:
         # A retry would undo the user's decision.
         flow.stopped[part.node] = flow.stopped.get(part.node, 0) + 1
@@ -220,7 +223,8 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
 
             repeats = former_sub_run_repeats(graph, done, inner.failed, inner.undone)
         flow.sub_runs.setdefault(part.node, {})[key] = done.without(graph, repeats.steps)
-        if any(_is_at_most_once(state, event.job, name) for name in repeats.duplicated):
+        is_unsafe = any(_is_at_most_once(state, event.job, name) for name in repeats.duplicated)
+        if is_unsafe or repeats.cleaned_up:
             flow.in_doubt = part.node
 
 

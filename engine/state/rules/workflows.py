@@ -216,7 +216,7 @@ def _finish_run(
     if flow is None or flow.open or execution is None or execution.status is not Status.RUNNING:
         return
     graph = graph_of(state.dispatched_version(execution))
-    failed = flow.unhandled_failures(graph)
+    failed = flow.unhandled_failures(graph, state.rules)
     # Steps are undone only after the last attempt, because a retry builds on their work.
     may_undo = (failed or flow.abort) and not flow.is_draining
     if (

@@ -101,3 +101,10 @@ def test_a_cleanup_step_still_undoes_only_what_it_names(fields, undoes):
     spec = upgraded(parsed(nodes=nodes, edges=["a -> b", "b -> c: complete"]))
     stored = spec.target.options["nodes"]
     assert [node.get("undoes") for node in stored.values()] == [None, None, undoes]
+
+
+def test_a_failure_edge_still_makes_up_for_the_failure():
+    nodes = {name: {"type": "http", "config": {"url": URL}} for name in "abc"}
+    spec = upgraded(parsed(nodes=nodes, edges=["a -> b: complete", "a -> c: failure"]))
+    stored = spec.target.options["nodes"]
+    assert [node.get("recovers") for node in stored.values()] == [None, None, True]

@@ -83,7 +83,7 @@ def test_a_workflow_failure_is_injected_only_if_all_its_failures_are(machine, la
 
 @pytest.mark.parametrize(("label", "is_real"), [(FAILURE, False), (DELAY, True)])
 def test_handling_an_injected_failure_does_not_prove_that_a_workflow_works(machine, label, is_real):
-    machine.launch({"load": HTTP, "alert": HTTP}, "load -> alert: failure")
+    machine.launch({"load": HTTP, "alert": HTTP | {"recovers": True}}, "load -> alert: failure")
     fail(machine, *machine.steps("load"), label)
     machine.finish()
     (last,) = machine.state.last_runs.values()

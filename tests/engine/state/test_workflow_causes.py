@@ -47,7 +47,7 @@ def test_the_cause_of_a_step_survives_a_snapshot():
 
 def test_a_handled_failure_leaves_no_cause():
     flows = FailingFlows()
-    flows.workflow({"load": STEP, "other": STEP}, "load -> other: failure")
+    flows.workflow({"load": STEP, "other": STEP | {"recovers": True}}, "load -> other: failure")
     assert flows.run().result.report is UNSET
 
 

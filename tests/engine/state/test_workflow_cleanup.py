@@ -15,7 +15,8 @@ APPROVAL = {"type": "approval"}
 ONCE = {"retry_policy": {"max_attempts": 1}}
 TWICE = {"retry_policy": {"max_attempts": 2, "initial_interval": "10s"}}
 SAGA = {
-    **dict.fromkeys(("reserve", "ship", "unmount", "detach", "report"), HTTP),
+    **dict.fromkeys(("reserve", "ship", "detach", "report"), HTTP),
+    "unmount": {**HTTP, "undoes": []},
     "pay": APPROVAL,
     "release": {**HTTP, "compensates": "reserve"},
 }
@@ -90,6 +91,14 @@ def test_a_failed_cleanup_is_reported():
     cancel(flows)
     flows.finish()
     assert "cancelled on request; cleanup failed: release: broke" in flows.end("exe_1").reason
+
+
+def test_a_retry_does_not_guess_what_a_cleanup_has_undone():
+    flows = waiting_saga(SAGA | {"unmount": HTTP}, cleanup_timeout="10m", **TWICE)
+    time_out(flows)
+    flows.finish()
+    assert names(flows) == ["reserve", "unmount", "detach", "release"]
+    assert "not retried, because step unmount has no undoes" in flows.end("exe_1").reason
 
 
 def test_a_run_that_is_cancelled_between_attempts_is_compensated():

@@ -145,3 +145,12 @@ def test_the_upgrade_names_the_workflows_whose_failure_edges_change(edges, alarm
     machine.level = 8
     machine.do(Barrier())
     assert len([*upgrade_alarms(machine.view)]) == alarms
+
+
+@pytest.mark.parametrize("level", [7, 8])
+def test_the_handler_of_a_stored_workflow_still_makes_up_for_the_failure(level):
+    machine = workflow("bad -> notify: failure", level=7)
+    machine.answer = lambda name, _run: None if "bad" in name else "ok"
+    machine.level = level
+    assert machine.run().status is Status.SUCCESS
+    assert {*names(machine)} == {"bad", "notify"}

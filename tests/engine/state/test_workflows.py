@@ -55,7 +55,7 @@ def test_failure_blocks_only_downstream_steps():
 @pytest.mark.parametrize(
     ("edge", "broken", "sent", "status"),
     [
-        ("a -> b: failure", ["a"], ["a", "b"], Status.SUCCESS),
+        ("a -> b: failure", ["a"], ["a", "b"], Status.FAILED),
         ("a -> b: failure", [], ["a"], Status.SUCCESS),
         ("a -> b: complete", ["a"], ["a", "b"], Status.FAILED),
         ("a -> b: complete", [], ["a", "b"], Status.SUCCESS),
@@ -471,6 +471,21 @@ def expected(nodes, edges, broken):
     return fates
 
 
+def is_made_up_for(failed, nodes, edges, ran):
+    """Reference implementation that returns whether a step's fallback has merged again."""
+    links = [(edge.replace(":", "") + " success").split()[:4] for edge in edges]
+    needing, handlers, fallback = {failed}, set(), set()
+    for source, _, target, when in links:  # they are ordered by their targets
+        if source in needing and when == "success" and "success" in nodes[target]["condition"]:
+            needing.add(target)
+        if (source, when) == (failed, "failure"):
+            handlers.add(target)
+    for source, _, target, _ in links:
+        if target in ran and (source in fallback or target in handlers - needing):
+            fallback.add(target)
+    return bool(needing & fallback)
+
+
 TAKEN = {
     *(("success", "success"), ("success", "complete")),
     *(("failed", "failure"), ("failed", "complete")),
@@ -491,8 +506,8 @@ def test_every_step_is_decided_once_despite_leader_changes(graph, takeovers):
     fates = expected(nodes, edges, broken)
     ran = [name for name, fate in fates.items() if fate in ("success", "failed")]
     assert sorted(names(flows)) == sorted(ran)
-    handled = {edge.split(" -> ")[0] for edge in edges if edge.endswith(": failure")}
-    fails = any(fate == "failed" and name not in handled for name, fate in fates.items())
+    failed = [name for name in ran if fates[name] == "failed"]
+    fails = not all(is_made_up_for(name, nodes, edges, ran) for name in failed)
     assert flows.end("exe_1").status is (Status.FAILED if fails else Status.SUCCESS)
 
 

@@ -177,7 +177,7 @@ def test_a_workflow_that_is_replaced_while_its_step_hangs_belongs_to_the_experim
 
 def test_a_handled_injected_failure_does_not_resolve_the_real_incident_of_the_step():
     story = ExperimentScenario()
-    story.workflow("a -> b: failure")
+    story.workflow("a -> b: failure", nodes={"a": STEP, "b": STEP | {"recovers": True}})
     story.steps(a=500)
     assert settle(story) == OPENED
     story.steps(a="fails")

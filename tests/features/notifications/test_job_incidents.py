@@ -255,7 +255,8 @@ class WorkflowStory(NotifierScenario):
         self.heard = AlertCollector(self.view)
         self.define("channel", "ops")
         document = {"kind": "workflow", "name": "nightly", "edges": [*edges]} | fields
-        workflow = spec(**{"webhook": None} | as_job(document | {"nodes": {"pay": pay, "b": STEP}}))
+        nodes = {"pay": pay, "b": STEP | {"recovers": "pay -> b: failure" in edges}}
+        workflow = spec(**{"webhook": None} | as_job(document | {"nodes": nodes}))
         job = NewJob(id="job_nightly", spec=workflow, enabled=False, next_us=None)
         self.log.ok(CreateJobs(jobs=(job,)))
 
@@ -397,7 +398,7 @@ def test_a_workflow_that_fails_long_after_its_step_is_not_announced_again():
 
 
 def test_a_workflow_that_fails_for_another_reason_than_its_step_is_announced():
-    story = WorkflowStory("b -> pay: failure", pay=STEP | {"each": "1"})
+    story = WorkflowStory("b -> pay: failure", pay=STEP | {"each": "1", "recovers": True})
     story.broken = {"b"}
     story.start()
     assert settle(story) == OPENED * 2

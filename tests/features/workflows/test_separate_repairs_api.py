@@ -192,9 +192,9 @@ async def test_redacted_values_are_never_sent(workflows, client):
 INNER = {"type": "sub_workflow", "config": {"workflow": "inner"}}
 
 
-async def create_inner(client, *edges):
+async def create_inner(client, *edges, **steps):
     nodes = {name: call(name) for edge in edges for name in edge.partition(":")[0].split(" -> ")}
-    document = {"name": "inner", "nodes": nodes, "edges": edges}
+    document = {"name": "inner", "nodes": nodes | steps, "edges": edges}
     await response_data(client.post("/api/v1/workflows", json=document), 201)
 
 
@@ -206,7 +206,9 @@ async def resume_inner(workflows, client, broken=()):
 
 
 async def test_a_resume_reuses_a_sub_workflow_that_succeeded_by_its_fallback(workflows, client):
-    await create_inner(client, "order -> card", "card -> invoice: failure")
+    await create_inner(
+        client, "order -> card", "card -> invoice: failure", invoice=call("invoice", recovers=True)
+    )
     await workflows.create({"a": INNER, "b": call("mail")}, "a -> b")
     run = await workflows.start(broken=["order"])
     await resume_inner(workflows, client, ["card"])
@@ -238,7 +240,7 @@ async def test_a_repair_lasts_through_several_resumes(workflows, client):
 
 
 async def test_a_resume_repeats_what_a_retry_had_discarded(workflows, client, api_node):
-    nodes = {name: call(name) for name in "abcz"}
+    nodes = {name: call(name) for name in "acz"} | {"b": call("b", undoes=[])}
     await workflows.create(nodes, "a -> b: complete", "b -> c", retry_policy={"max_attempts": 2})
     run, workflows.broken = await response_data(client.post(f"{PATH}/trigger"), 202), {"a", "z"}
     while api_node.store.view.execution(run["id"]).attempt == 1:

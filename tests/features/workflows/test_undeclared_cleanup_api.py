@@ -1,4 +1,4 @@
-"""Tests that no step is reused after a cleanup step that may have undone it."""
+"""Tests that Chronos never guesses what a step that runs after a failure has undone."""
 
 import pytest
 
@@ -23,15 +23,12 @@ def nodes_with(**cleanup):
 @pytest.mark.parametrize(
     ("cleanup", "repeated"),
     [
-        ({}, STEPS),
         ({"undoes": "mount"}, STEPS[1:]),
         ({"undoes": ["mount"]}, STEPS[1:]),
         ({"undoes": []}, STEPS[2:]),
     ],
 )
-async def test_a_cleanup_undoes_all_earlier_steps_unless_it_names_them(
-    workflows, is_retried, cleanup, repeated
-):
+async def test_a_cleanup_undoes_the_steps_that_it_names(workflows, is_retried, cleanup, repeated):
     fields = TWICE if is_retried else {}
     response = await workflows.create(nodes_with(**cleanup), *WORK, CLEANUP, **fields)
     assert "X-Chronos-Warnings" not in response.headers
@@ -44,8 +41,8 @@ async def test_a_cleanup_undoes_all_earlier_steps_unless_it_names_them(
 async def test_a_cleanup_may_follow_a_join(workflows):
     nodes = nodes_with() | {"all": {"type": "join", "condition": "all_complete"}}
     await workflows.create(nodes, *WORK, "copy -> all", "all -> unmount")
-    await workflows.resume(await workflows.start(broken=["copy"]))
-    assert workflows.called == STEPS
+    run = await workflows.start(broken=["copy"])
+    assert "step unmount may have undone fetch, mount" in await workflows.rejection(run)
 
 
 async def test_an_error_handler_counts_only_if_it_has_run(workflows):
@@ -53,8 +50,7 @@ async def test_an_error_handler_counts_only_if_it_has_run(workflows):
     await workflows.create(nodes, *WORK, "copy -> unmount: failure", "mount -> last")
     await workflows.resume(await workflows.start(broken=["last"]))
     assert workflows.called == ["last"]
-    await workflows.resume(await workflows.start(broken=["copy", "last"]))
-    assert sorted(workflows.called) == ["copy", "fetch", "last", "mount"]
+    assert "may have undone" in await workflows.rejection(await workflows.start(broken=["copy"]))
 
 
 async def test_work_that_ended_before_the_cleanup_is_reused(workflows):
@@ -64,16 +60,60 @@ async def test_work_that_ended_before_the_cleanup_is_reused(workflows):
     assert workflows.called == ["report"]
 
 
-async def test_an_at_most_once_step_waits_for_the_users_decision(workflows, client):
-    nodes = nodes_with() | {"fetch": call("fetch", guarantee="at_most_once")}
-    await workflows.create(nodes, *WORK, CLEANUP, **TWICE)
+@pytest.mark.parametrize(
+    ("choice", "repeated"),
+    [
+        ({"reuse": ["mount"]}, STEPS[2:]),
+        ({"reuse": ["fetch"], "from": ["mount"]}, STEPS[1:]),
+        ({"from": ["fetch"]}, STEPS),
+        ({"force": True}, STEPS),
+    ],
+)
+async def test_a_resume_waits_for_the_users_choice(workflows, choice, repeated):
+    await workflows.create(nodes_with(), *WORK, CLEANUP)
     run = await workflows.start(broken=["copy"])
+    refusal = await workflows.rejection(run)
+    assert all(way in refusal for way in ("undoes: STEP", "undoes: []", "--from", "--reuse"))
+    workflows.finish()
     assert workflows.called == STEPS
-    ended = await response_data(client.get(f"/api/v1/executions/{run['id']}"))
-    assert "not retried, because step fetch is at_most_once" in ended["reason"]
-    assert "because the cleanup step unmount may have undone it" in await workflows.rejection(run)
-    await workflows.resume(run, reuse=["fetch"])
-    assert workflows.called == STEPS[1:]
+    await workflows.resume(run, **choice)
+    assert workflows.called == repeated
+
+
+async def test_a_refused_resume_works_once_the_step_is_declared(workflows, client):
+    await workflows.create(nodes_with(), *WORK, CLEANUP)
+    run = await workflows.start(broken=["copy"])
+    document = await response_data(client.get(PATH))
+    await response_data(client.put(PATH, json=document | {"nodes": nodes_with(undoes=[])}))
+    await workflows.resume(run)
+    assert workflows.called == STEPS[2:]
+
+
+@pytest.mark.parametrize(
+    ("edge", "fields"),
+    [
+        (CLEANUP, {}),
+        ("copy -> unmount: failure", {}),
+        ("copy -> unmount", {"condition": "all_complete"}),
+    ],
+)
+async def test_a_workflow_with_retries_must_declare_what_is_undone(workflows, client, edge, fields):
+    document = {"name": "nightly", "nodes": nodes_with(**fields), "edges": [*WORK, edge]}
+    created = await client.post("/api/v1/workflows", json=document | TWICE)
+    await workflows.create(document["nodes"], *document["edges"])
+    edited = await client.put(PATH, json=document | TWICE)
+    for response in (created, edited):
+        assert response.status_code == 400
+        assert "nodes.unmount.undoes" in response.text
+
+
+async def test_the_retry_of_a_parent_does_not_choose_for_its_sub_workflow(workflows):
+    await workflows.create(nodes_with(), *WORK, CLEANUP, name="inner")
+    step = {"type": "sub_workflow", "config": {"workflow": "inner"}}
+    await workflows.create({"backup": step}, **TWICE)
+    run = await workflows.start(broken=["copy"])
+    assert (run["status"], workflows.called) == ("failed", STEPS)
+    assert "step unmount may have undone" in await workflows.rejection(run)
 
 
 async def test_an_empty_list_survives_an_edit(workflows, client):

@@ -166,7 +166,7 @@ class Workload:
         payment = {
             "charge": step("gateway", 2, semaphores=["ledger"], **_AT_MOST_ONCE),
             "receipt": step("flaky"),
-            CLEANUP: step("fast"),
+            CLEANUP: step("fast") | {"undoes": []},
         }
         payment_edges = ["charge -> receipt", f"charge -> {CLEANUP}: complete"]
         payment_fields = {"semaphores": ["ledger"], "cleanup_timeout": "1m"} | _retries(2)

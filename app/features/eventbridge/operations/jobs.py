@@ -153,7 +153,7 @@ def _steps(options: Document, retries: Document, letter: Document) -> Document:
     return {
         "nodes": {
             TARGET: {"type": AWS, "config": options, "retry_policy": retries},
-            DEAD_LETTER: {"type": AWS, "config": letter},
+            DEAD_LETTER: {"type": AWS, "config": letter, "undoes": [], "recovers": True},
         },
         "edges": [f"{TARGET} -> {DEAD_LETTER}: failure"],
     }
