@@ -13,9 +13,9 @@ from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
 from app.writes.renames import (
     check_id_is_unused,
-    enabled_by_former_name,
     former_name,
     job_for,
+    jobs_by_former_name,
     refuse_former_name,
     refuse_undeclared_rename,
 )
@@ -112,7 +112,7 @@ async def plan_jobs(
         await gate.proposer.barrier()
         stored = [job_for(gate.view, document) for document in documents]
     claims = Counter(job.id for job in stored if job)
-    renamed = enabled_by_former_name(gate.view, claims) if None in stored else {}
+    renamed = jobs_by_former_name(gate.view, claims) if None in stored else {}
     plan = JobPlan()
     for index, (document, before) in enumerate(zip(documents, stored, strict=True)):
         options: dict[str, Any] = {"actor": actor, "request_id": f"dry:{index}", "dry_run": True}

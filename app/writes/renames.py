@@ -56,10 +56,11 @@ def check_rename_has_effect(view: View, job: Job, document: Mapping[str, Any]) -
         raise InvalidDocument([Problem("renamed_from", reason, hint)])
 
 
-def enabled_by_former_name(view: View, applied: Collection[str]) -> dict[str, Job]:
-    """Return the enabled jobs that have been renamed or moved, except those with some IDs."""
-    jobs = (job for job in view.jobs() if job.enabled and job.id not in applied)
-    return {name: job for job in jobs for name in job.former_names}
+def jobs_by_former_name(view: View, applied: Collection[str]) -> dict[str, Job]:
+    """Return the renamed or moved jobs that are enabled or have files, except some by ID."""
+    renamed = (job for job in view.jobs() if job.former_names and job.id not in applied)
+    in_use = (job for job in renamed if job.enabled or view.folder_commits(job.id))
+    return {name: job for job in in_use for name in job.former_names}
 
 
 def refuse_former_name(
@@ -69,8 +70,8 @@ def refuse_former_name(
     job = renamed.get(f"{new.namespace}/{new.name}")
     if job and document.get("renamed_from", "") is not None:
         name = f"{job.namespace}/{job.name}" if is_visible(actor, job) else "in another namespace"
-        reason = f"the job {new.name} is now {name}, and both would run"
-        hint = "write its present name and namespace, or add renamed_from: null for a second job"
+        reason = f"the job {new.name} is now {name}, so this would be a second job"
+        hint = "write its present name and namespace, or add renamed_from: null to keep both"
         raise InvalidDocument([Problem("name", reason, hint)])
 
 

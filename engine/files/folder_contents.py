@@ -23,6 +23,7 @@ _DBT_CACHE: Final = re.compile(
 _DATABASE_SUFFIXES: Final = (".db", ".ddb", ".duckdb", ".sqlite", ".sqlite3")
 _LOG: Final = re.compile(r".*\.log(\.[\d_-]+)?|(.*/)?nohup\.out", re.IGNORECASE | re.DOTALL)
 _LOCK_SUFFIXES: Final = (".lock", "-lock.json", "-lock.yaml", "-lock.yml")
+_MARKERS: Final = frozenset({"_SUCCESS", "__init__.py", ".gitignore", ".gitkeep", ".keep"})
 _REPLACEABLE_SUFFIXES: Final = (
     *(".py", ".ipynb", ".r", ".rmd", ".qmd", ".sql", ".sh", ".js"),
     *_LOCK_SUFFIXES,
@@ -75,8 +76,9 @@ def is_log(path: str) -> bool:
     return _LOG.fullmatch(path) is not None
 
 
-def is_lock(path: str) -> bool:
-    return path.lower().endswith(_LOCK_SUFFIXES)
+def is_marker(path: str) -> bool:
+    """Return whether a file is a lock or a marker, which any step may create in the same way."""
+    return path.lower().endswith(_LOCK_SUFFIXES) or path.rpartition("/")[2] in _MARKERS
 
 
 def is_replaceable(path: str) -> bool:

@@ -119,9 +119,9 @@ class RunFolder:
             )
         if name := changes.first_name_among(self._clashing_logs(changes.exclusive_logs, follows)):
             return (
-                f"a parallel step has also read, rotated, shortened or overwritten {name}, but "
-                "steps can share a log only by appending to it; give each its own, print the lines "
-                "instead, or order the steps"
+                f"a parallel step has also read, touched, moved, deleted or overwritten {name}, "
+                "but steps can share a log only by appending to it; give each its own, print the "
+                "lines instead, or order the steps"
             )
         return ""
 

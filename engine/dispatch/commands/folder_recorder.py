@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import heapq
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import IO, Final, NamedTuple
@@ -12,6 +11,7 @@ from msgspec import structs
 
 from engine.core import limits
 from engine.core.english import abridged_list
+from engine.dispatch.commands.folder_changes import changes_of
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
 from engine.dispatch.commands.log_recorder import LogRecorder
 from engine.dispatch.commands.result_files import HAS_SECRET
@@ -22,8 +22,6 @@ from engine.files.folder_contents import (
     CACHE_MARKERS,
     ToolCaches,
     folders_above,
-    is_database,
-    is_lock,
     is_log,
     is_replaceable,
 )
@@ -34,13 +32,11 @@ from engine.files.folder_layers import (
     Layer,
     Packer,
     encode_layer,
-    log_changes,
 )
 from engine.files.names import name_problem, printable
 from engine.files.store import SaveContent, chunks_of
 from engine.model.runs.working_folder import FolderChanges
 
-NAMES_MAX: Final = 20
 REMEDY: Final = (
     "write it to $CHRONOS_FILES or outside the working folder, delete it before the end, or set "
     "fresh: true"
@@ -273,42 +269,4 @@ class FolderRecorder:
         self._layer[path] = entry.succeeding(self._start.entries.get(path))
 
     def _changes(self) -> FolderChanges:
-        logs = {path: entry.log_change for path, entry in log_changes(self._layer).items()}
-        replaced, created = dict[str, int](), dict[str, int]()
-        for path, entry in sorted(self._layer.items()):
-            earlier = self._start.stored.get(path)
-            had_file = path in self._start.code or (earlier and earlier.kind is not Kind.FOLDER)
-            has_file = entry.kind in (Kind.FILE, Kind.LINK)
-            if entry.is_only_touched or is_log(path):
-                continue
-            if had_file or (has_file and is_database(path)):
-                replaced[path] = _fingerprint(path, entry.replaces)
-            elif has_file:
-                created[path] = _fingerprint(path, entry.replaces)
-        fingerprints = replaced | created
-        fingerprints |= {path: _fingerprint(path) for path in logs if logs[path].is_exclusive}
-        largest = heapq.nlargest(
-            NAMES_MAX, fingerprints, key=lambda path: (path in replaced, self._layer[path].size)
-        )
-        return FolderChanges(
-            layer=self._save([encode_layer(self._layer)]),
-            size_bytes=sum(entry.size for entry in self._layer.values()),
-            replaced=tuple(replaced.values()),
-            created={key: _twin_key(path, self._layer[path]) for path, key in created.items()},
-            logs={_fingerprint(path): change for path, change in logs.items()},
-            names={fingerprints[path]: path for path in largest},
-        )
-
-
-def _twin_key(path: str, entry: Entry) -> int:
-    """Return a number that equal new files share, or 0 if one copy cannot stand for two.
-
-    Two steps that each append the same line, or each start a counter, leave equal files too.
-    """
-    may_add_up = entry.size > 0 and not is_lock(path)
-    return 0 if may_add_up else int(entry.version[:12], 16)
-
-
-def _fingerprint(path: str, version: str = "") -> int:
-    """Return a number for a version of a path. JSON holds 48 bits exactly."""
-    return int.from_bytes(hashlib.sha256(f"{version}/{path}".encode()).digest()[:6])
+        return changes_of(self._layer, self._start, self._save([encode_layer(self._layer)]))

@@ -48,8 +48,8 @@ class FolderChanges(Value, frozen=True, kw_only=True):
         layer: the hash of the list of changes.
         size_bytes: the total size of the changed files.
         replaced: the fingerprints of the files that it changed or deleted, and of new databases.
-        created: the fingerprints of its other new files. Each has a number that an equal file of a
-            parallel step shares, or 0 if keeping one of two could lose data.
+        created: the fingerprints of its other new files, and of its new folders. Each has a number
+            that an equal one of a parallel step shares, or 0 if keeping one could lose data.
         logs: how it changed each log, by fingerprint.
         names: the paths of the largest of all these, by fingerprint, for messages.
         merged: the job's earlier commits as one layer, which the recording node has prepared.

@@ -168,13 +168,13 @@ def test_overlapping_runs_do_not_undo_each_other(project, tmp_path):
 
 
 def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(project):
-    shared = "touch flag; echo same > uv.lock"
+    shared = "touch _SUCCESS; echo same > uv.lock; mkdir -p out; echo 1 > out/$RANDOM$$"
     steps = {"a": f"touch a; {shared}", "b": f"touch b; {shared}", "end": "ls > seen"}
     project.apply(workflow("apart-steps", "a>end", "b>end", **steps))
     for _ in range(2):
         project.succeed("apart-steps")
     seen = stored(project, "apart-steps", "seen").split()
-    assert seen == ["README", "a", "b", "flag", "seen", "uv.lock"]
+    assert sorted(seen) == ["README", "_SUCCESS", "a", "b", "out", "seen", "uv.lock"]
 
     project.apply(workflow("new", a="echo 1 >> sent", b="echo 1 >> sent"))
     assert "a parallel step changed sent" in project.run("new")["error"]
@@ -189,6 +189,14 @@ def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(pro
     project.apply(workflow("clash", a="echo a >> README", b="echo b >> README"))
     assert "a parallel step changed README" in project.run("clash")["error"]
     assert "README" not in project.ctl("job", "folder", "clash").stdout
+
+
+@pytest.mark.parametrize(
+    ("name", "line"), [("claim", "set -C; : > claim"), ("access.log", "cp README access.log")]
+)
+def test_parallel_steps_may_not_both_create_an_equal_claim_or_log(project, name, line):
+    project.apply(workflow(job_name := name.replace(".", "-"), a=line, b=line))
+    assert f"a parallel step changed {name}" in project.run(job_name)["error"]
 
 
 def test_parallel_steps_may_not_both_shorten_a_log(project):
@@ -206,7 +214,7 @@ def test_parallel_steps_may_not_both_use_a_log_as_a_list(project):
     project.apply(workflow("listed", a="echo old > done.log"))
     project.succeed("listed")
     project.apply(workflow("listed", a=line, b=line))
-    assert "also read, rotated, shortened or overwritten done.log" in project.run("listed")["error"]
+    assert "or overwritten done.log" in project.run("listed")["error"]
 
 
 def test_a_run_removes_the_lines_that_it_found_while_other_runs_append(project, tmp_path):
@@ -302,6 +310,22 @@ def test_a_repair_repeats_a_step_that_has_read_a_log_which_has_grown_since(proje
     project.repair("listing", "--since", "5d")
     orders = [stored(project, "listing", f"{day(ago)}.csv").split() for ago in (4, 3, 2)]
     assert orders == [["a"], [], ["b"]]
+
+
+def test_a_repair_repeats_a_step_whose_partition_another_run_has_written(project, tmp_path):
+    write = (
+        'for d in $CHRONOS_DATE $(date -d "$CHRONOS_DATE -1 day" +%F); do '
+        "rm -rf sales/$d; mkdir -p sales/$d; echo 100 > sales/$d/part-$CHRONOS_EXECUTION_ID; done"
+    )
+    document = workflow("parts", "write>check", write=write, check=f"! [ -e {tmp_path}/fail ]")
+    project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
+    project.repair("parts", "--date", day(4))
+    (tmp_path / "fail").touch()
+    project.try_ctl("job", "run", "parts", "--date", day(3), "--wait", "1m")
+    (tmp_path / "fail").unlink()
+    project.repair("parts", "--date", day(2))
+    project.repair("parts", "--since", "5d")
+    assert project.ctl("job", "folder", "parts").stdout.count(f"sales/{day(3)}/") == 1
 
 
 def test_code_that_would_replace_the_data_of_runs_is_refused(project):
