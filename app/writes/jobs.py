@@ -517,7 +517,7 @@ class Jobs:
                 else:
                     spec = scoped_job(self._view, spec, None, actor, document)
                     check_ignored_fields(document, spec, kept)
-                    check_request(spec)
+                    check_request(spec, kept.spec if kept else None)
                     check_command_passwords(spec, kept)
                     check_visible_secrets(spec, kept)
                     check_step_guarantees(self._view, spec, kept, unsaved)

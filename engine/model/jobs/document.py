@@ -70,7 +70,10 @@ from engine.timing.schedule_words import dialect_conflict, is_in_words, read_sch
 _TIMEOUT_US_MIN: Final = 1000
 _REMOVED_FIELDS: Final = ("compatibility", "defaulted", "repeatable")
 _COMMAND_OPTIONS: Final = ("user", "env", "directory", "shell", "mode", "labels")
-_MISPLACED: Final = frozenset({"paused", *_REMOVED_FIELDS, *_COMMAND_OPTIONS})
+_WEBHOOK_OPTIONS: Final = ("method", "headers", "body", "auth")
+_MISPLACED: Final = frozenset(
+    {"paused", "retries", *_REMOVED_FIELDS, *_COMMAND_OPTIONS, *_WEBHOOK_OPTIONS}
+)
 _TIMING_FIELDS: Final = (*COPIED_FIELDS, "covers", "window", "window_start")
 
 
@@ -121,6 +124,12 @@ def _without_misplaced(document: Mapping[str, Any], problems: Problems) -> Mappi
             problems.add(name, "is no longer a field of a job", hint)
     if fields.get("paused") is True:  # a response has the pause itself there
         problems.add("paused", "cannot be set", "write enabled: false, or use chronosctl job pause")
+    if fields.pop("retries", None) is not None:
+        problems.add("retries", "is not a known field", "did you mean retry_policy?")
+    for name in _WEBHOOK_OPTIONS:
+        if "webhook" in fields and fields.pop(name, None) is not None:
+            hint = f"set webhook.{name}, as in webhook: {{url: ..., {name}: ...}}"
+            problems.add(name, "is an option of the request, not a field of the job", hint)
     is_command = isinstance(dispatch, Mapping) and dispatch.get("type") == COMMAND
     for name in _COMMAND_OPTIONS:
         if is_command and fields.pop(name, None) is not None:

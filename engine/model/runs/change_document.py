@@ -20,7 +20,11 @@ from engine.model.jobs.job_document import job_document
 from engine.model.runs.change import FIELDS, REQUEST_FIELDS, job_with_change
 from engine.model.runs.execution import Change
 from engine.model.runs.target_change import parse_target_change
-from engine.model.validation.request_checks import malformed_references
+from engine.model.validation.request_checks import (
+    malformed_references,
+    mistaken_credentials,
+    repeated_headers,
+)
 
 _HINT: Final = 'e.g. {"body": "{}"}; any of ' + ", ".join(FIELDS)
 
@@ -40,10 +44,15 @@ def parse_change(document: Any, job: Job) -> Change:
         # Unlike `***`, it would take the credential to any server.
         raise InvalidDocument([Problem("change", "has an encrypted credential", "write ***")])
     change = _read_change(document, job)
-    stored = {*malformed_references(job.spec)}
+    changed = job_with_change(job, change).spec
+    stored = {*malformed_references(job.spec), *repeated_headers(job.spec)}
     problems = [
         replace(problem, field=f"change.{problem.field}")
-        for problem in malformed_references(job_with_change(job, change).spec)
+        for problem in (
+            *malformed_references(changed),
+            *repeated_headers(changed),
+            *mistaken_credentials(changed.webhook, job.spec.webhook),
+        )
         if problem not in stored
     ]
     InvalidDocument.raise_if_any(problems)

@@ -7,6 +7,7 @@ import yaml
 from app.features.regions.sharing import HoldsSecret, body_of
 from app.node.keyring import Keyring
 from app.node.sensitive_requests import request_to_send
+from app.writes import jobs as job_writes
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.sealed import Undecryptable
 from tests.kit.adopted_machine import AdoptedMachine
@@ -195,3 +196,83 @@ async def test_an_adopted_line_keeps_its_password(send, view, api_node, client, 
         assert request_of(view, stored.id).job.spec.target.options["run"] == command.format(
             password
         )
+
+
+async def refusal(client, method, path, body):
+    response = await client.request(method, f"/api/v1/{path}", json=body)
+    assert response.status_code == 400, response.text
+    return response.text
+
+
+@pytest.mark.parametrize(
+    ("webhook", "hint"),
+    [
+        ({"headers": {"X-API-Key": "Bearer ***"}}, "write only ***"),
+        ({"headers": {"Cookie": "theme=dark; sid=***"}}, "write only ***"),
+        ({"auth": {"type": "bearer", "token": "*** "}}, "write only ***"),
+        ({"url": "http://ann:***@127.0.0.1:9/run"}, "write only ***"),
+        ({"url": f"{URL}?token=%2A%2A%2A"}, "write only ***"),
+        ({"headers": {"X-API-Key": "Bearer ${secrets:x}"}}, "${secret:NAME}"),
+        ({"headers": {"X-API-Key": "Bearer ${{ secrets.x }}"}}, "${secret:NAME}"),
+        ({"auth": {"type": "bearer", "token": "${SECRET:x}"}}, "${secret:NAME}"),
+        ({"url": URL + "?token={{secret.x}}"}, "${secret:NAME}"),
+        ({"headers": {"X-API-Key": "***", "x-api-key": "other"}}, "differs only in case"),
+    ],
+)
+async def test_a_mistaken_credential_is_refused(send, view, client, webhook, hint):
+    await send("POST", "jobs", job())
+    assert hint in await refusal(client, "PATCH", JOB, {"webhook": webhook})
+    assert request_of(view).job.spec.webhook.headers == {"X-API-Key": TOKEN}
+    if "x-api-key" not in str(webhook):
+        document = job(name="new") | {"webhook": {"url": URL} | webhook}
+        assert hint in await refusal(client, "POST", "jobs", document)
+    if "auth" not in webhook:
+        replay = f"executions/{(await send('POST', f'{JOB}/trigger'))['id']}/replay"
+        assert hint in await refusal(client, "POST", replay, {"change": webhook})
+
+
+async def test_a_job_that_is_stored_with_such_mistakes_can_be_edited_and_restored(
+    send, view, client, api_node, monkeypatch
+):
+    headers = {"Authorization": "Bearer ***", "authorization": "${secrets:x}"}
+    with monkeypatch.context() as patch:
+        patch.setattr(job_writes, "check_request", lambda *_: None)
+        stored = await send("POST", "jobs", job() | {"webhook": {"url": URL, "headers": headers}})
+    await send("PATCH", JOB, {"description": "new"})
+    await refusal(client, "PATCH", JOB, {"webhook": {"headers": {"Authorization": "Token ***"}}})
+    await send("DELETE", JOB)
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    await send("POST", f"jobs/{stored['id']}/restore", {})
+    assert request_of(view).job.spec.webhook.headers == headers
+
+
+async def test_a_rollback_names_the_credentials_that_it_keeps(send, view, api_node):
+    await send("POST", "jobs", job(url=f"{URL}?token=heron7a", description="*** note ***"))
+    await send("PATCH", JOB, {"url": f"{URL}?token=heron7b"})
+    assert api_node.history.wait_for(api_node.store.index, 60)
+    done = await send("POST", f"{JOB}/rollback/1")
+    assert done["kept"] == ["webhook.url", "webhook.headers.X-API-Key"]
+    assert request_of(view).job.spec.webhook.url == f"{URL}?token=heron7b"
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "is_redacted"),
+    [
+        ("X-Cron-Key", "k9x2m4p7q1", True),
+        ("DD-APPLICATION-KEY", "9f8a7b6c5d4e", True),
+        ("X-Tenant-Key", "acme2027", False),
+        ("X-Report-Key", "sales2027q1", False),
+        ("X-Session-Name", "k9x2m4p7q1", False),
+    ],
+)
+async def test_a_short_key_is_redacted_if_it_looks_random(send, view, name, value, is_redacted):
+    await send("POST", "jobs", job() | {"webhook": {"url": URL, "headers": {name: value}}})
+    assert (value in request_of(view).sensitive) is is_redacted
+
+
+@pytest.mark.parametrize(
+    ("field", "hint"), [({"retries": 3}, "retry_policy"), ({"method": "POST"}, "webhook.method")]
+)
+async def test_a_misplaced_field_is_pointed_to_its_place(client, field, hint):
+    document = {"name": "ping", "schedule": "@daily", "url": URL} | field
+    assert hint in await refusal(client, "POST", "jobs", document)
