@@ -2733,7 +2733,7 @@ class AsyncJobs(AsyncAsking):
     ) -> types.RolledBack:
         """Restore an earlier version of a job as its newest version.
 
-        Secrets keep their current values.
+        Credentials keep their current values, and `kept` lists their fields.
         """
         result: types.RolledBack = await self._asks(
             "POST", f"/api/v1/jobs/{job_ref(ref)}/rollback/{number}", key=idempotency_key

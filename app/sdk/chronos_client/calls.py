@@ -2693,7 +2693,7 @@ class Jobs(Asking):
     ) -> types.RolledBack:
         """Restore an earlier version of a job as its newest version.
 
-        Secrets keep their current values.
+        Credentials keep their current values, and `kept` lists their fields.
         """
         result: types.RolledBack = self._asks(
             "POST", f"/api/v1/jobs/{job_ref(ref)}/rollback/{number}", key=idempotency_key

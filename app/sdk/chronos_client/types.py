@@ -9916,6 +9916,8 @@ class RolledBack(TypedDict):
     job: Job
     rolled_back_from: int
     new_version: int
+    kept: list[str]
+    """The fields whose credentials keep their current values. Earlier ones are not stored."""
 
 
 class RolledBackResource(TypedDict):
