@@ -29,7 +29,10 @@ def job_for(view: View, document: Mapping[str, Any]) -> Job | None:
 
 
 def check_not_renamed(view: View, document: Mapping[str, Any]) -> None:
-    """Refuse a new job whose `renamed_from` still exists."""
+    """Refuse a new job whose `renamed_from` still exists, or is meant to move a job."""
+    if (name := document.get("renamed_from")) and name == document.get("name"):
+        hint = f"to move a job, first run: chronosctl job set {name} namespace=NAMESPACE"
+        raise InvalidDocument([Problem("renamed_from", "is the job's present name", hint)])
     if (former := former_name(document)) and view.job(former):
         hint = "rename it with chronosctl apply, or remove the field to create a second job"
         raise InvalidDocument([Problem("renamed_from", f"the job {former} still exists", hint)])
@@ -57,10 +60,8 @@ def check_rename_has_effect(view: View, job: Job, document: Mapping[str, Any]) -
 
 
 def jobs_by_former_name(view: View, applied: Collection[str]) -> dict[str, Job]:
-    """Return the renamed or moved jobs that are enabled or have files, except some by ID."""
-    renamed = (job for job in view.jobs() if job.former_names and job.id not in applied)
-    in_use = (job for job in renamed if job.enabled or view.folder_commits(job.id))
-    return {name: job for job in in_use for name in job.former_names}
+    """Return the jobs that have been renamed or moved, except those with some IDs."""
+    return {name: job for job in view.jobs() if job.id not in applied for name in job.former_names}
 
 
 def refuse_former_name(

@@ -168,33 +168,35 @@ class Graph:
     def handles_failure(self, node: str, skipped: Container[str] = ()) -> bool:
         """Return whether the steps that are not `skipped` make up for the failure of a step.
 
-        A handler does so if it has `recovers`, or if its branch leads to a step that otherwise
-        needs the failed step's success. If one of those fails too, that is a new failure.
+        A handler does so if it has `recovers`, or if its branch leads to the work that would have
+        followed the failed step. If one of those fails too, that is a new failure.
         """
 
         def started_after(step: str) -> list[str]:
             return [edge.node for edge in self.after.get(step, ()) if edge.node not in skipped]
 
+        def past_instant(step: str) -> list[str]:
+            return self._after_success(step) if is_instant_step(self.nodes[step]) else []
+
         handlers = [name for name in self.handlers_of(node) if name not in skipped]
         if any(self.nodes[name].recovers for name in handlers):
             return True
-        dependents = self._dependents(node) if handlers else set()
+        if not handlers:
+            return False
+        first = self._after_success(node)
         # A handler that also follows a success only reports the result, whatever it is.
-        fallbacks = (name for name in handlers if name not in dependents)
-        merged = dependents.intersection(reachable(fallbacks, started_after))
-        return any(not is_instant_step(self.nodes[name]) for name in merged)
+        fallbacks = {*handlers}.difference(reachable(first, self._after_success))
+        merged = {*reachable(fallbacks, started_after)}.intersection(reachable(first, past_instant))
+        steps = (self.nodes[name] for name in merged)
+        return any(not (is_instant_step(step) or step.undone_steps) for step in steps)
 
-    def _dependents(self, node: str) -> set[str]:
-        """Return the steps that follow from a step's success, without handlers and cleanups."""
-
-        def after_success(step: str) -> list[str]:
-            return [
-                edge.node
-                for edge in self.after.get(step, ())
-                if not runs_after_failure(self.nodes[edge.node].condition, edge.when)
-            ]
-
-        return set(reachable(after_success(node), after_success))
+    def _after_success(self, node: str) -> list[str]:
+        """Return the steps that directly follow a step's success, without handlers and cleanups."""
+        return [
+            edge.node
+            for edge in self.after.get(node, ())
+            if not runs_after_failure(self.nodes[edge.node].condition, edge.when)
+        ]
 
     def with_descendants(self, nodes: Iterable[str]) -> set[str]:
         """Return the given steps and all steps downstream of them."""

@@ -43,6 +43,8 @@ async def test_a_file_with_the_former_name_creates_no_second_job(pipeline, edit)
     assert "is now " in str(await pipeline.call("jobs/apply", {"jobs": [old]}, status=400))
     pipeline.run_until("11 09:00")
     assert pipeline.done == ["extract/11"]
+    moved = old | {"namespace": "other", "renamed_from": "extract"}
+    assert "to move a job" in str(await pipeline.call("jobs/apply", {"jobs": [moved]}, status=400))
     second = await pipeline.call("jobs/apply", {"jobs": [old | {"renamed_from": None}]})
     assert second["jobs"][0]["result"] == "created"
 
