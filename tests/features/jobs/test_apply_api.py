@@ -68,5 +68,5 @@ async def test_an_idempotency_key_is_bound_to_one_request(client: httpx.AsyncCli
     assert (await client.get("/api/v1/jobs/default/a")).json()["data"]["timeout"] == "7s"
     assert (await send(job("e"))).status_code == 422
     await client.patch("/api/v1/jobs/default/d", json={"name": "renamed"})
-    assert (await send(*documents)).status_code == 409
+    assert "is now default/renamed" in (await send(*documents)).text
     assert (await client.get("/api/v1/jobs")).json()["data"]["total"] == 4
