@@ -474,16 +474,18 @@ def expected(nodes, edges, broken):
 def is_made_up_for(failed, nodes, edges, ran):
     """Reference implementation that returns whether a step's fallback has merged again."""
     links = [(edge.replace(":", "") + " success").split()[:4] for edge in edges]
-    needing, handlers, fallback = {failed}, set(), set()
+    needing, next_work, handlers, fallback = {failed}, set(), set(), set()
     for source, _, target, when in links:  # they are ordered by their targets
         if source in needing and when == "success" and "success" in nodes[target]["condition"]:
             needing.add(target)
+            if source == failed:
+                next_work.add(target)
         if (source, when) == (failed, "failure"):
             handlers.add(target)
     for source, _, target, _ in links:
         if target in ran and (source in fallback or target in handlers - needing):
             fallback.add(target)
-    return bool(needing & fallback)
+    return bool(next_work & fallback)
 
 
 TAKEN = {
