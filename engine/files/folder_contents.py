@@ -68,7 +68,7 @@ def is_database(path: str) -> bool:
 
 
 def is_log(path: str) -> bool:
-    """Return whether a file is a program's log, to which any step may append.
+    """Return whether a file is a program's log, which other jobs do not need.
 
     >>> is_log("logs/etl.log.2"), is_log("catalog")
     (True, False)

@@ -17,11 +17,9 @@ from msgspec import structs
 
 from engine.core.errors import CorruptData
 from engine.core.value import Value
-from engine.files.folder_contents import is_log
 from engine.files.names import name_problem
 from engine.files.store import CHUNK_BYTES, SaveContent
 from engine.model.jobs.code import DIGEST
-from engine.model.runs.working_folder import LogChange
 
 SMALL_BYTES: Final = 1 << 20
 PACK_BYTES: Final = 32 << 20
@@ -36,22 +34,6 @@ class Kind(StrEnum):
     DELETED = "deleted"
 
 
-class Part(Value, frozen=True):
-    """Consecutive bytes of a file, which have the hash `digest` and lie in some stored content."""
-
-    content: str
-    offset: int
-    size: int
-    digest: str
-
-    def chunks(self, content_path: Path) -> Iterator[bytes]:
-        """Yield the bytes, given the file with the content. It blocks."""
-        with content_path.open("rb") as file:
-            file.seek(self.offset)
-            for start in range(0, self.size, CHUNK_BYTES):
-                yield file.read(min(CHUNK_BYTES, self.size - start))
-
-
 class Entry(Value, frozen=True, kw_only=True):
     """The state of one path.
 
@@ -63,13 +45,6 @@ class Entry(Value, frozen=True, kw_only=True):
         target: what a link leads to.
         code_digest: the hash of the file that the job's code had at this path, if it had one.
         upstream: the name of the job that lends the file, if it is not the job's own.
-        log_change: what the attempt has done to a log. A merged one counts as edited.
-        added: the part of a log that the attempt has appended.
-        has_grown: whether the last change of a log has added lines to earlier ones.
-        includes: the versions of the changes in a merged log. An edit has those of the log that
-            its attempt found.
-        joined: the parts of a log to which attempts have added side by side. `digest` is then
-            derived from their hashes.
     """
 
     kind: Kind
@@ -84,27 +59,24 @@ class Entry(Value, frozen=True, kw_only=True):
     target: str = ""
     code_digest: str = ""
     upstream: str = ""
-    log_change: LogChange = LogChange.EDITED
-    added: tuple[Part, ...] = ()
-    has_grown: bool = False
-    includes: tuple[str, ...] = ()
-    joined: tuple[Part, ...] = ()
 
     @property
-    def parts(self) -> tuple[Part, ...]:
-        """The stored parts of the file. An empty one has none."""
-        if self.joined or not self.size:
-            return self.joined
-        return (Part(self.pack or self.digest, self.offset, self.size, self.digest),)
+    def content(self) -> str:
+        """The hash of the stored content that has the file's bytes, or "" if it has none."""
+        return (self.pack or self.digest) if self.size else ""
 
     @property
     def is_only_touched(self) -> bool:
         return self.version == self.replaces
 
     def chunks(self, paths: Mapping[str, Path]) -> Iterator[bytes]:
-        """Yield the file's bytes, given the path of each part's content. It blocks."""
-        for part in self.parts:
-            yield from part.chunks(paths[part.content])
+        """Yield the file's bytes, given the paths of stored content by hash. It blocks."""
+        if not self.size:
+            return
+        with paths[self.content].open("rb") as file:
+            file.seek(self.offset)
+            for start in range(0, self.size, CHUNK_BYTES):
+                yield file.read(min(CHUNK_BYTES, self.size - start))
 
     def succeeding(self, earlier: Entry | None) -> Entry:
         """Return this entry as the next version of its path."""
@@ -128,33 +100,24 @@ def decode_layer(data: bytes) -> Layer:
     except msgspec.DecodeError as error:
         raise CorruptData(f"the list of the working folder's files is damaged: {error}") from None
     for path, entry in layer.items():
-        if name_problem(path) or not _has_valid_parts(entry):
+        if name_problem(path) or not _has_valid_content(entry):
             raise CorruptData(f"the working folder has an invalid entry for {path[:100]!r}")
     return layer
 
 
-def _has_valid_parts(entry: Entry) -> bool:
-    return all(
-        DIGEST.fullmatch(part.content) and min(part.offset, part.size) >= 0
-        for part in (*entry.parts, *entry.added)
-    )
+def _has_valid_content(entry: Entry) -> bool:
+    has_valid_hash = not entry.size or DIGEST.fullmatch(entry.content) is not None
+    return has_valid_hash and min(entry.offset, entry.size) >= 0
 
 
 def content_of(layer: Layer) -> set[str]:
     """Return the hashes of the files and packs to which a layer refers."""
-    return {part.content for entry in layer.values() for part in entry.parts}
-
-
-def log_changes(layer: Layer) -> Layer:
-    """Return the entries of the logs that have more than a new time."""
-    return {path: layer[path] for path in filter(is_log, layer) if not layer[path].is_only_touched}
+    return {entry.content for entry in layer.values() if entry.size}
 
 
 def as_first_layer(entries: Mapping[str, Entry]) -> Layer:
     """Return merged entries as a layer that needs no earlier one. They keep their versions."""
-    return {
-        path: structs.replace(entry, replaces="", includes=()) for path, entry in entries.items()
-    }
+    return {path: structs.replace(entry, replaces="") for path, entry in entries.items()}
 
 
 class Packer:

@@ -1,21 +1,16 @@
 """Applies the layers of a working folder in turn.
 
 The state machine records no two changes of the same version of a file, unless both steps have
-created the same file without data, or it is a log, which gets the lines of both.
+created the same lock or marker.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable
 
-from msgspec import structs
-
-from engine.files.folder_contents import is_log
 from engine.files.folder_layers import Entry, Kind, Layer, decode_layer
-from engine.files.log_merge import LogHistory
-from engine.model.runs.working_folder import Commits, LogChange
+from engine.model.runs.working_folder import Commits
 
 
 async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) -> Layer:
@@ -29,23 +24,13 @@ async def read_state(commits: Commits, read: Callable[[str], Awaitable[bytes]]) 
 
 def _merge(layers: Iterable[Layer]) -> Layer:
     entries: Layer = {}
-    histories = defaultdict[str, LogHistory](LogHistory)
     for path, change in (each for layer in layers for each in layer.items()):
-        result = entries.get(path)
-        if is_log(path) and not change.is_only_touched:
-            result = histories[path].apply(result, change)
-        elif _takes_effect(result, change):
-            result = change
-        if result is None or (result.kind is Kind.DELETED and not result.code_digest):
+        if not _takes_effect(entries.get(path), change):
+            continue
+        if change.kind is Kind.DELETED and not change.code_digest:
             entries.pop(path, None)  # there is nothing left to hide
-            histories.pop(path, None)
         else:
-            entries[path] = result
-    for path in histories:
-        includes = tuple(histories[path].versions)
-        entries[path] = structs.replace(
-            entries[path], includes=includes, added=(), log_change=LogChange.EDITED
-        )
+            entries[path] = change
     return entries
 
 

@@ -39,11 +39,11 @@ class AttemptLayer(Value, frozen=True, kw_only=True):
 
 
 class Creator(NamedTuple):
-    """The step that has created a file, when it ended, and the key of an equal file, or 0."""
+    """The step that has created a file, when it ended, and the file's content key."""
 
     step: str
     ended_us: Instant
-    twin_key: int
+    content_key: int
 
 
 @dataclass(slots=True)
@@ -53,10 +53,9 @@ class RunFolder:
     Attributes:
         base: the commits on which it works, which were the folder's `version`.
         layers: by step, in the order of their ends. A job without steps has only "".
-        replaced: the fingerprints that its successful steps have replaced.
+        replaced: the successful step that has replaced each file, by fingerprint.
         creators: the latest successful attempt that has created each new file, by fingerprint.
         taken: the fingerprints that other runs have committed since it began.
-        taken_logs: the same for logs, each with whether one of its changes was exclusive.
         overtaken: once it has failed, its steps with a file that another run has changed too.
         builds_on_success: whether it reuses steps whose changes are already part of its base.
     """
@@ -64,10 +63,9 @@ class RunFolder:
     base: Commits
     version: int
     layers: dict[str, list[AttemptLayer]] = field(default_factory=dict)
-    replaced: dict[int, None] = field(default_factory=dict)
+    replaced: dict[int, str] = field(default_factory=dict)
     creators: dict[int, Creator] = field(default_factory=dict)
     taken: dict[int, None] = field(default_factory=dict)
-    taken_logs: dict[int, bool] = field(default_factory=dict)
     overtaken: dict[str, None] = field(default_factory=dict)
     builds_on_success: bool = False
 
@@ -78,62 +76,48 @@ class RunFolder:
     def note_overlap(self, changes: FolderChanges) -> None:
         """Note what another run has committed while this one is open."""
         self.taken |= dict.fromkeys(changes.fingerprints)
-        for key, change in changes.logs.items():
-            self.taken_logs[key] = change.is_exclusive or self.taken_logs.get(key, False)
 
     def taken_name(self, changes: FolderChanges) -> str:
         """Return a file whose change would undo that of another run, or ""."""
         clashes = {key for key in changes.fingerprints if key in self.taken}
-        clashes.update(filter(self.taken_logs.get, changes.exclusive_logs))
-        return changes.first_name_among(clashes)
+        return changes.name_of(changes.clearest_among(clashes)) if clashes else ""
 
     def note_commit(self, fingerprints: Container[int]) -> None:
         """Note the steps of this failed run that cannot be reused after another run's changes."""
         for step in self.layers:
-            own = (layer.changes.dependent_fingerprints for layer in self.successes([step]))
+            own = (layer.changes.fingerprints for layer in self.successes([step]))
             if any(key in fingerprints for keys in own for key in keys):
                 self.overtaken[step] = None
 
     def add(self, step: str, layer: AttemptLayer) -> None:
         self.layers.setdefault(step, []).append(layer)
         if layer.is_success:
-            self.replaced |= dict.fromkeys(layer.changes.replaced)
-            for key, twin_key in layer.changes.created.items() if step else ():
-                self.creators[key] = Creator(step, layer.ended_us, twin_key)
+            self.replaced |= dict.fromkeys(layer.changes.replaced, step)
+            for key, content_key in layer.changes.created.items() if step else ():
+                self.creators[key] = Creator(step, layer.ended_us, content_key)
 
-    def clash_of(self, changes: FolderChanges, follows: Follows) -> str:
+    def clash_of(self, step: str, changes: FolderChanges, follows: Follows) -> str:
         """Return the error for a step's changes if they clash with another step's, or else ""."""
-        clashes = {key for key in changes.replaced if key in self.replaced}
-        for key, twin_key in changes.created.items():
+        rivals = {key: self.replaced[key] for key in changes.replaced if key in self.replaced}
+        for key, content_key in changes.created.items():
             creator = self.creators.get(key)
             # A step may create a file again that an earlier one created, and another has deleted.
             if creator is None or follows(creator.step, creator.ended_us):
                 continue
-            if not twin_key or twin_key != creator.twin_key:
-                clashes.add(key)
-        if name := changes.first_name_among(clashes):
-            return (
-                f"a parallel step changed {name} in the working folder too; order the steps, set "
-                "parallel: 1 on a fan-out, give each its own file, write it in an earlier step, "
-                "delete it at the step's end, or set fresh: true"
-            )
-        if name := changes.first_name_among(self._clashing_logs(changes.exclusive_logs, follows)):
-            return (
-                f"a parallel step has also read, touched, moved, deleted or overwritten {name}, "
-                "but steps can share a log only by appending to it; give each its own, print the "
-                "lines instead, or order the steps"
-            )
-        return ""
-
-    def _clashing_logs(self, logs: set[int], follows: Follows) -> set[int]:
-        """Return those of some logs with an exclusive change that an attempt has not seen."""
-        clashes = set[int]()
-        for step in self.layers if logs else ():
-            for layer in self.successes([step]):
-                shared = logs & layer.changes.exclusive_logs
-                if shared and not follows(step, layer.ended_us):
-                    clashes |= shared
-        return clashes
+            if not content_key or content_key != creator.content_key:
+                rivals[key] = creator.step
+        if not rivals:
+            return ""
+        key = changes.clearest_among(rivals)
+        if rivals[key] == step:
+            rival, ordering = "another entry", "set parallel: 1"
+        else:
+            rival, ordering = f"the parallel step {rivals[key]}", "order the steps"
+        return (
+            f"{rival} changed {changes.name_of(key)} in the working folder too; give each its own "
+            f"file, print the lines of a log instead, write it in an earlier step, {ordering}, "
+            "delete it at the step's end, or set fresh: true"
+        )
 
     def successes(self, steps: Collection[str] | None = None) -> Iterator[AttemptLayer]:
         """Yield the layers of the successful attempts of some steps, or of all."""
@@ -156,7 +140,7 @@ class JobFolder:
     Attributes:
         version: counts the changes of its files.
         last_run: the run that made the latest of those.
-        writers: the steps that have ever changed it, other than by appending to an unread log.
+        writers: the steps that have ever changed it.
         open: by run. One that is not here has changed nothing, and works on `commits`.
         failed: the latest runs that did not succeed, oldest first.
         deleted_us: when its job was last deleted.
@@ -176,14 +160,6 @@ class JobFolder:
             self.open[run] = RunFolder(self.commits, self.version)
         return self.open[run]
 
-    def settled_commits(self) -> Commits:
-        """Return the commits that every open run works on.
-
-        The later ones must stay apart, because an open run's logs are joined with each of them.
-        """
-        oldest = min((run.version for run in self.open.values()), default=self.version)
-        return self.commits[: max(0, len(self.commits) - (self.version - oldest))]
-
     def outdated_steps(self, run: ExecutionId) -> Collection[str]:
         """Return the steps of an ended run that must not be reused.
 
@@ -198,8 +174,8 @@ class JobFolder:
 
     def retain(self, run_id: ExecutionId, run: RunFolder) -> None:
         """Keep the changes of a failed run, and drop those of old ones."""
-        run.note_commit({*run.taken, *run.taken_logs})
-        run.replaced, run.creators, run.taken, run.taken_logs = {}, {}, {}, {}
+        run.note_commit(run.taken)
+        run.replaced, run.creators, run.taken = {}, {}, {}
         self.failed.pop(run_id, None)
         self.failed[run_id] = run
         for age, (key, failed) in enumerate(reversed([*self.failed.items()]), 1):

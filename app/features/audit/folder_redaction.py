@@ -112,7 +112,7 @@ class FolderRedaction:
                 if entry.digest in self._verdicts:
                     continue
                 # A format is recognized by the first bytes of a file of its own.
-                if entry.pack or entry.joined:
+                if entry.pack:
                     path = Path(scratch.name)
                     with path.open("wb") as file:
                         file.writelines(entry.chunks(paths))

@@ -55,9 +55,7 @@ class UpstreamFolders:
         if not lent:
             return commits
         ids = {lender.name: lender.id for lender in lenders}
-        contents = {
-            (ids[entry.upstream], part.content) for entry in lent.values() for part in entry.parts
-        }
+        contents = {(ids[entry.upstream], entry.content) for entry in lent.values() if entry.size}
         paths = [await self._folders.path(owner, digest) for owner, digest in contents]
         try:
             layer = await asyncio.to_thread(self._store_layer, job.id, lent, paths)

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Final
 
 import structlog
-from msgspec import structs
 
 from app.features.files.copier import ContentCopier
 from app.node.context import NodeContext
@@ -87,7 +86,7 @@ class WorkingFolders:
 
     async def merged_commits(self, job_id: JobId) -> MergedCommits | None:
         """Store a job's commits as one layer, so that their number does not grow with its runs."""
-        commits = self._node.view.settled_folder_commits(job_id)
+        commits = self._node.view.folder_commits(job_id)
         if sum(map(len, commits)) <= 1:
             return None
         with suppress(OSError):  # on a full disk, the layers stay as they are
@@ -104,8 +103,8 @@ class WorkingFolders:
         layer = as_first_layer(await self.state(job_id, commits))
         for path in left_out:
             layer.pop(path, None)
-        in_parts = {path: entry for path, entry in layer.items() if entry.pack or entry.joined}
-        paths = await self.paths(job_id, content_of(in_parts))
+        packed = {path: entry for path, entry in layer.items() if entry.pack}
+        paths = await self.paths(job_id, content_of(packed))
         digest = await asyncio.to_thread(self._store_merged, job_id, layer, paths, always_repacks)
         return MergedCommits(commits=commits, layer=digest)
 
@@ -150,9 +149,6 @@ class WorkingFolders:
         def save(chunks: Iterable[bytes]) -> str:
             return self._store.add(Area.FOLDERS, job_id, chunks).digest
 
-        for path, entry in layer.items():
-            if entry.joined:
-                layer[path] = structs.replace(entry, digest=save(entry.chunks(paths)), joined=())
         packed = {path: entry for path, entry in layer.items() if entry.pack and entry.size}
         packs = content_of(packed)
         used_bytes = sum(entry.size for entry in packed.values())

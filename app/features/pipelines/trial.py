@@ -156,7 +156,8 @@ class JobTrial:
             raise CommandFailed
         if graph and result.changes:
             earlier = graph.seen_by(step)
-            if error := self._changes.clash_of(result.changes, lambda other, _: other in earlier):
+            error = self._changes.clash_of(step, result.changes, lambda other, _: other in earlier)
+            if error:
                 raise InvalidDocument([Problem(f"nodes.{step}", error)])
             layer = AttemptLayer(run="", changes=result.changes, is_success=True, ended_us=0)
             self._changes.add(step, layer)

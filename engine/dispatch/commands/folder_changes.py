@@ -7,51 +7,46 @@ import heapq
 from typing import Final
 
 from engine.dispatch.commands.folder_start import FolderStart
-from engine.files.folder_contents import folders_above, is_database, is_log, is_marker
-from engine.files.folder_layers import Entry, Kind, Layer, log_changes
+from engine.files.folder_contents import folders_above, is_database, is_marker
+from engine.files.folder_layers import Entry, Kind, Layer
 from engine.model.runs.working_folder import FolderChanges
 
 NAMES_MAX: Final = 20
-_NO_TWIN: Final = 0
+_UNIQUE: Final = 0
 _ANY_FOLDER: Final = 1
 
 
 def changes_of(layer: Layer, start: FolderStart, digest: str) -> FolderChanges:
     """Return the changes in an attempt's layer, which is stored under the hash `digest`."""
-    replaced, created, twin_keys = dict[str, int](), dict[str, int](), dict[str, int]()
+    replaced, created, content_keys = dict[str, int](), dict[str, int](), dict[str, int]()
     for path, entry in sorted(layer.items()):
         earlier = start.stored.get(path)
         had_file = path in start.code or (earlier and earlier.kind is not Kind.FOLDER)
         has_file = entry.kind in (Kind.FILE, Kind.LINK)
         if entry.is_only_touched:
             continue
-        if is_log(path):
-            if entry.size and not had_file:  # two equal new logs may be copies of one download
-                created[path] = _fingerprint(path, entry.digest)
-        elif had_file or (has_file and is_database(path)):
+        if had_file or (has_file and is_database(path)):
             replaced[path] = _fingerprint(path, entry.replaces)
         elif has_file:
             created[path] = _fingerprint(path, entry.replaces)
-            twin_keys[path] = _twin_key(path, entry)
+            content_keys[path] = _content_key(path, entry)
 
     # Parallel steps fill one folder together. Two runs have each written the whole of it, such as
     # a day's partition, even if its files have other names.
-    for folder in _new_folders([*twin_keys], start):
-        created[folder], twin_keys[folder] = _fingerprint(folder), _ANY_FOLDER
+    for folder in _new_folders([*content_keys], start):
+        created[folder], content_keys[folder] = _fingerprint(folder), _ANY_FOLDER
 
-    logs = {path: entry.log_change for path, entry in log_changes(layer).items()}
-    named = (
-        replaced | created | {path: _fingerprint(path) for path in logs if logs[path].is_exclusive}
-    )
+    fingerprints = replaced | created
     sizes = {path: entry.size for path, entry in layer.items()}
-    largest = heapq.nlargest(NAMES_MAX, named, key=lambda p: (p in replaced, sizes.get(p, 0)))
+    largest = heapq.nlargest(
+        NAMES_MAX, fingerprints, key=lambda path: (path in replaced, sizes.get(path, 0))
+    )
     return FolderChanges(
         layer=digest,
         size_bytes=sum(sizes.values()),
         replaced=tuple(replaced.values()),
-        created={key: twin_keys.get(path, _NO_TWIN) for path, key in created.items()},
-        logs={_fingerprint(path): change for path, change in logs.items()},
-        names={named[path]: path for path in largest},
+        created={key: content_keys.get(path, _UNIQUE) for path, key in created.items()},
+        names={fingerprints[path]: path for path in largest},
     )
 
 
@@ -63,13 +58,13 @@ def _new_folders(new_files: list[str], start: FolderStart) -> list[str]:
     return sorted(f"{folder}/" for folder in parents - known)
 
 
-def _twin_key(path: str, entry: Entry) -> int:
+def _content_key(path: str, entry: Entry) -> int:
     """Return a number that equal new files share, if one copy can stand for two.
 
     Most cannot: two steps that each append the same line, start a counter or claim an item leave
     equal files too.
     """
-    return int(entry.version[:12], 16) if entry.kind is Kind.LINK or is_marker(path) else _NO_TWIN
+    return int(entry.version[:12], 16) if entry.kind is Kind.LINK or is_marker(path) else _UNIQUE
 
 
 def _fingerprint(path: str, version: str = "") -> int:

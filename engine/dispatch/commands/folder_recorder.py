@@ -13,18 +13,11 @@ from engine.core import limits
 from engine.core.english import abridged_list
 from engine.dispatch.commands.folder_changes import changes_of
 from engine.dispatch.commands.folder_start import NAMES_SHOWN, FolderStart
-from engine.dispatch.commands.log_recorder import LogRecorder
 from engine.dispatch.commands.result_files import HAS_SECRET
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
 from engine.dispatch.secrets.secret_files import has_only_secrets
-from engine.files.folder_contents import (
-    CACHE_MARKERS,
-    ToolCaches,
-    folders_above,
-    is_log,
-    is_replaceable,
-)
+from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above, is_replaceable
 from engine.files.folder_layers import (
     SMALL_BYTES,
     Entry,
@@ -80,7 +73,6 @@ class FolderRecorder:
         self._search = FileSearch(secrets)
         self._layer: Layer = {}
         self._packer = Packer(self._layer, save)
-        self.logs = LogRecorder(start)
         self._present: set[str] = set()
         self._folders: set[str] = set()
         self._with_secrets: list[str] = []
@@ -116,7 +108,7 @@ class FolderRecorder:
 
     def add_file(self, path: str, file: IO[bytes], size: int, mode: int, modified_ns: int) -> None:
         """Note a file that may have changed. `file` must be seekable."""
-        if self._has_same_content(path, file, size) and mode == self.mode_of(path):
+        if mode == self.mode_of(path) and self._start.has_content(path, file, size):
             self.keep(path)
             earlier = self._start.stored.get(path)
             is_own = earlier is not None and not earlier.upstream
@@ -145,8 +137,6 @@ class FolderRecorder:
 
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
-        if is_log(path):
-            self.logs.add(path, file, size)
         file.seek(0)
         if size >= SMALL_BYTES:
             digest = self._save(chunks_of(file))
@@ -163,9 +153,6 @@ class FolderRecorder:
             return 0o755 if member.is_executable else 0o644
         entry = self._start.stored.get(path)
         return entry.mode if entry and entry.kind is Kind.FILE else None
-
-    def _has_same_content(self, path: str, file: IO[bytes], size: int) -> bool:
-        return self._start.size_of(path) == size and self._start.unchanged_size(path, file) == size
 
     def _has_secret(self, text: str) -> bool:
         return redact(text, self._secrets) != text
@@ -214,7 +201,6 @@ class FolderRecorder:
             if not self._is_in_cache(path):
                 self._add_deletion(path)
         self._check_upstream_files()
-        self.logs.complete(self._layer)
         warnings = []
         if names := abridged_list([*map(self._shown, self._with_secrets)], NAMES_SHOWN):
             warnings.append(f"left out of the working folder, because of a secret in it: {names}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import IO
 
 from engine.core.english import abridged_list
@@ -12,7 +12,7 @@ from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import CodeArchive, Member
 from engine.files.folder_contents import folders_above, is_replaceable
 from engine.files.folder_layers import Entry, Kind, Layer
-from engine.files.store import CHUNK_BYTES
+from engine.files.store import chunks_of
 
 NAMES_SHOWN = 3
 
@@ -98,26 +98,16 @@ class FolderStart:
         """Return the hash of the code's file at a path, or "" if it has none."""
         if (member := self._archive.members.get(path)) is None:
             return ""
-        digest = hashlib.sha256()
-        for chunk in self._archive.chunks(member):
-            digest.update(chunk)
-        return digest.hexdigest()
+        return _digest_of(self._archive.chunks(member))
 
-    def size_of(self, path: str) -> int:
-        """Return the size of the provided file, or 0 if there is none."""
+    def has_content(self, path: str, file: IO[bytes], size: int) -> bool:
+        """Return whether the file that was provided at a path has the bytes of `file`."""
         provided = self.code.get(path) or self.stored.get(path)
-        return provided.size if provided else 0
-
-    def unchanged_size(self, path: str, file: IO[bytes]) -> int:
-        """Return the size of the provided file if `file` begins with it, and read that far."""
-        provided: list[tuple[int, str]] = []
-        if member := self.code.get(path):
-            provided = [(member.size, self.code_digest(path))]
-        elif entry := self.stored.get(path):
-            provided = [(part.size, part.digest) for part in entry.parts]
+        if provided is None or provided.size != size:
+            return False
         file.seek(0)
-        is_unchanged = all(digest_of(file, size) == digest for size, digest in provided)
-        return file.tell() if is_unchanged else 0
+        expected = self.code_digest(path) if path in self.code else self.stored[path].digest
+        return _digest_of(chunks_of(file)) == expected
 
     def notices(self) -> Iterator[str]:
         """Yield the lines for the attempt's log."""
@@ -131,11 +121,10 @@ class FolderStart:
             yield f"[the working folder also has the files of {names}]"
 
 
-def digest_of(file: IO[bytes], size: int) -> str:
-    """Return the hash of a file's next bytes."""
+def _digest_of(chunks: Iterable[bytes]) -> str:
     digest = hashlib.sha256()
-    for start in range(0, size, CHUNK_BYTES):
-        digest.update(file.read(min(CHUNK_BYTES, size - start)))
+    for chunk in chunks:
+        digest.update(chunk)
     return digest.hexdigest()
 
 

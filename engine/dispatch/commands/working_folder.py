@@ -6,7 +6,7 @@ import asyncio
 import os
 import stat
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -19,7 +19,7 @@ from engine.dispatch.commands.folder_start import FolderStart
 from engine.dispatch.commands.launch import Account
 from engine.dispatch.commands.work_area import hand_over
 from engine.files.code_archive import open_archive
-from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above, is_log
+from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.files.folder_merge import read_state
 from engine.files.store import SaveContent
@@ -81,10 +81,8 @@ class WorkingFolder:
         by_content = defaultdict[str, Layer](dict)
         without_content: Layer = {}
         for path, entry in start.stored.items():
-            if entry.joined:
-                await self._write_joined(path, entry, fetch)
-            elif entry.parts:
-                by_content[entry.parts[0].content][path] = entry
+            if entry.content:
+                by_content[entry.content][path] = entry
             else:
                 without_content[path] = entry
         for digest, entries in by_content.items():
@@ -112,16 +110,8 @@ class WorkingFolder:
             return
         for path, entry in entries.items():
             with (self._folder / path).open("xb") as file:
-                file.writelines(entry.parts[0].chunks(self._download))
+                file.writelines(entry.chunks({entry.content: self._download}))
                 _check_size(file.tell(), entry)
-
-    async def _write_joined(self, path: str, entry: Entry, fetch: Fetch) -> None:
-        """Write a log whose parts are in the content of several attempts."""
-        with (self._folder / path).open("xb") as file:
-            for part in entry.joined:
-                await fetch(part.content, self._download)
-                await asyncio.to_thread(file.writelines, part.chunks(self._download))
-            _check_size(file.tell(), entry)
 
     def _complete(
         self, archive_path: Path, start: FolderStart, without_content: Layer, account: Account
@@ -148,7 +138,6 @@ class WorkingFolder:
         stamps = {path: _stamp(os.lstat(f"{self._folder}/{path}")) for path in paths}
         baseline = _Baseline(str(archive_path.absolute()), start.entries, stamps)
         self._baseline.write_bytes(msgspec.msgpack.encode(baseline))
-        os.utime(self._baseline, (0, 0))  # reading it then shows whether this disk notes reads
 
     def record(
         self, secrets: Sequence[str], save: SaveContent, *, is_shared: bool
@@ -177,7 +166,6 @@ class WorkingFolder:
             recorder = FolderRecorder(start, secrets, save, is_shared=is_shared)
             to_store = changed | (start.stored.keys() & statuses.keys() - folders)
             recorder.check_limits({path: statuses[path].st_size for path in to_store})
-            recorder.logs.was_read = self._read_logs(start, statuses)
             owner = self._folder.lstat().st_uid
             for found in self._walk(caches, marked):
                 if found.path in folders:
@@ -189,15 +177,6 @@ class WorkingFolder:
             for folder in marked:
                 recorder.skip_cache(folder)
             return recorder.finish()
-
-    def _read_logs(
-        self, start: FolderStart, statuses: Mapping[str, os.stat_result]
-    ) -> dict[str, bool]:
-        """Return whether each stored log has lost the access time that `fill` gave it."""
-        if not self._baseline.stat().st_atime_ns:  # the disk is mounted with `noatime`
-            return {}
-        logs = filter(is_log, start.stored.keys() & statuses.keys())
-        return {log: statuses[log].st_atime_ns != start.stored[log].modified_ns for log in logs}
 
     def _walk(self, caches: ToolCaches, marked: list[str]) -> Iterator[_Found]:
         """Yield all that is no cache, and add the folders that have a cache's marker to `marked`.

@@ -30,7 +30,7 @@ def add_stored(upload: Upload, start: FolderStart, content: Mapping[str, Path]) 
         else:
             upload.add_file(
                 PREFIX + path,
-                *(FilePart(content[part.content], part.size, part.offset) for part in entry.parts),
+                FilePart(content[entry.content], entry.size, entry.offset) if entry.size else b"",
                 is_executable=bool(entry.mode & 0o100),
                 modified_s=entry.modified_ns // _NS,
             )

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from enum import IntEnum
 
 from msgspec import field
 
@@ -20,37 +19,18 @@ class MergedCommits(Value, frozen=True, kw_only=True):
     layer: str
 
 
-class LogChange(IntEnum):
-    """How an attempt has changed a log. A higher one depends more on what the attempt found."""
-
-    ONLY_APPENDED = 0
-    APPENDED = 1
-    """It is not known whether it has also read or overwritten the log."""
-    READ_AND_APPENDED = 2
-    """The log may be data, such as a list of the files that a script has processed."""
-    EDITED = 3
-    """It has rotated, shortened, overwritten or deleted the log."""
-
-    @property
-    def is_exclusive(self) -> bool:
-        """Whether two such changes cannot be joined, because each needs the other's lines."""
-        return self >= LogChange.READ_AND_APPENDED
-
-
 class FolderChanges(Value, frozen=True, kw_only=True):
     """What an attempt has changed in its working folder.
 
     A fingerprint stands for a path in the version that the attempt found. Two attempts with a
-    fingerprint in common did not see each other's change, so keeping both would lose one. That of a
-    log stands for its path alone, because appends can be joined.
+    fingerprint in common did not see each other's change, so keeping both would lose one.
 
     Attributes:
         layer: the hash of the list of changes.
         size_bytes: the total size of the changed files.
         replaced: the fingerprints of the files that it changed or deleted, and of new databases.
-        created: the fingerprints of its other new files, and of its new folders. Each has a number
-            that an equal one of a parallel step shares, or 0 if keeping one could lose data.
-        logs: how it changed each log, by fingerprint.
+        created: the fingerprints of its other new files, and of its new folders. Each has a content
+            key, which an equal one of a parallel step shares, or 0 if keeping one could lose data.
         names: the paths of the largest of all these, by fingerprint, for messages.
         merged: the job's earlier commits as one layer, which the recording node has prepared.
     """
@@ -59,7 +39,6 @@ class FolderChanges(Value, frozen=True, kw_only=True):
     size_bytes: int = 0
     replaced: tuple[int, ...] = ()
     created: dict[int, int] = field(default_factory=dict)
-    logs: dict[int, LogChange] = field(default_factory=dict)
     names: dict[int, str] = field(default_factory=dict)
     merged: MergedCommits | None = None
 
@@ -67,17 +46,9 @@ class FolderChanges(Value, frozen=True, kw_only=True):
     def fingerprints(self) -> tuple[int, ...]:
         return *self.replaced, *self.created
 
-    @property
-    def dependent_fingerprints(self) -> tuple[int, ...]:
-        """Those of the changes that may have been different if it had found another version."""
-        logs = (key for key, change in self.logs.items() if change > LogChange.ONLY_APPENDED)
-        return *self.fingerprints, *logs
+    def name_of(self, fingerprint: int) -> str:
+        return self.names.get(fingerprint, "a file")
 
-    @property
-    def exclusive_logs(self) -> set[int]:
-        return {key for key, change in self.logs.items() if change.is_exclusive}
-
-    def first_name_among(self, fingerprints: Collection[int]) -> str:
-        """Return the name of a changed file with one of some fingerprints, or "" without any."""
-        names = (name for key, name in self.names.items() if key in fingerprints)
-        return min(names, default="a file") if fingerprints else ""
+    def clearest_among(self, fingerprints: Collection[int]) -> int:
+        """Return the one of some fingerprints that a message should name."""
+        return min(fingerprints, key=lambda key: (key not in self.names, self.name_of(key)))

@@ -52,7 +52,7 @@ def checked_result(state: State, execution: Execution, result: AttemptResult) ->
             "changes were not kept; run it again, and set concurrency: queue or fresh: true"
         )
     elif step and result.folder:
-        error = run.clash_of(result.folder, partial(_follows, state, execution))
+        error = run.clash_of(step, result.folder, partial(_follows, state, execution))
     if not error:
         return result
     # A step's retry would start from the same files, and fail in the same way.
@@ -86,7 +86,7 @@ def record_attempt(state: State, execution: Execution, result: AttemptResult) ->
             run=execution.id, changes=changes, is_success=is_success, ended_us=state.now
         )
         folder.open_run(run_id).add(step, layer)
-        if step and is_success and changes.dependent_fingerprints:
+        if step and is_success and changes.fingerprints:
             folder.writers[step] = None
         if result.folder.merged:
             _use_merged(state, job_id, result.folder.merged)
@@ -125,7 +125,7 @@ def _commit(state: State, job_id: JobId, run_id: ExecutionId, run: RunFolder) ->
         if other != run_id:
             for each in changes:
                 folder.open_run(other).note_overlap(each)
-    fingerprints = {key for each in changes for key in (*each.fingerprints, *each.logs)}
+    fingerprints = {key for each in changes for key in each.fingerprints}
     for failed in folder.failed.values():
         failed.note_commit(fingerprints)
     folder.commits = (*folder.commits, tuple(each.layer for each in changes))

@@ -23,12 +23,6 @@ class WorkingFolderView(BaseView):
         folder = self._state.folders.get(job_id)
         return folder.commits if folder else ()
 
-    def settled_folder_commits(self, job_id: JobId) -> Commits:
-        """Return the commits of a job's working folder that may be merged into one."""
-        with self._lock:
-            folder = self._state.folders.get(job_id)
-            return folder.settled_commits() if folder else ()
-
     def deleted_jobs_with_folders(self) -> dict[str, JobId]:
         """Return the restorable jobs that have a working folder, by `namespace/name`."""
         with self._lock:

@@ -16,7 +16,7 @@ from tests.contract.targets import SECRET
 from tests.contract.targets.kubernetes import ROLES, KubernetesTarget
 from tests.kit.cluster import ROOT, wait_for
 from tests.kit.command_jobs import ended
-from tests.kit.features.files import day, job, workers_of, workflow
+from tests.kit.features.files import day, job, workers_of
 from tests.kit.projects import Project, nodes_with_commands, package_index
 from tests.kit.servers.podman import IMAGE, Podman
 from tests.kit.servers.podman_kubelet import PodmanKubelet
@@ -220,20 +220,6 @@ def test_the_working_folder_moves_between_a_node_and_an_image(project, engine):
         project.apply(document)
         expected = ["x"] * number + [str(number * 1_500_000), "empty", "latest", "v1", "word"]
         assert project.succeed(on_node["name"])["response"].split() == expected
-
-
-def test_a_step_in_an_image_rotates_a_log_to_which_another_appends(project):
-    def step(line):
-        config = CONNECTIONS["container"] | {"image": IMAGE, "run": line}
-        return {"type": "container", "config": config}
-
-    steps = {"a": step("mv app.log app.log.$(cat night)"), "b": step("cat night >> app.log")}
-    for night in "123":
-        project.write({"night": night, "app.log": "0"})
-        project.apply(workflow("rotating", **steps))
-        project.succeed("rotating")
-    names = ("app.log.1", "app.log.2", "app.log.3", "app.log")
-    assert [project.ctl("job", "folder", "rotating", name).stdout for name in names] == [*"0123"]
 
 
 @each_engine

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 
 import pytest
@@ -177,9 +178,9 @@ def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(pro
     assert sorted(seen) == ["README", "_SUCCESS", "a", "b", "out", "seen", "uv.lock"]
 
     project.apply(workflow("new", a="echo 1 >> sent", b="echo 1 >> sent"))
-    assert "a parallel step changed sent" in project.run("new")["error"]
+    assert re.search("the parallel step [ab] changed sent", project.run("new")["error"])
     trial = project.try_ctl("try", project.folder / "chronos.yaml")
-    assert (trial.exit_code != 0, "a parallel step changed sent" in trial.output) == (True, True)
+    assert (trial.exit_code != 0, "changed sent" in trial.output) == (True, True)
     in_turn = {"a": "echo a > tmp", "b": "rm tmp", "c": "echo c > tmp"}
     project.apply(workflow("again", "a>b", "b>c", **in_turn))
     project.succeed("again")
@@ -187,7 +188,7 @@ def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(pro
     assert stored(project, "again", "tmp") == "c\n"
 
     project.apply(workflow("clash", a="echo a >> README", b="echo b >> README"))
-    assert "a parallel step changed README" in project.run("clash")["error"]
+    assert "changed README" in project.run("clash")["error"]
     assert "README" not in project.ctl("job", "folder", "clash").stdout
 
 
@@ -196,41 +197,16 @@ def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(pro
 )
 def test_parallel_steps_may_not_both_create_an_equal_claim_or_log(project, name, line):
     project.apply(workflow(job_name := name.replace(".", "-"), a=line, b=line))
-    assert f"a parallel step changed {name}" in project.run(job_name)["error"]
+    assert f"changed {name}" in project.run(job_name)["error"]
 
 
-def test_parallel_steps_may_not_both_shorten_a_log(project):
-    trim = "echo x >> app.log; tail -n 2 app.log > tmp; mv tmp app.log"
-    project.write({"app.log": "1\n2\n3\n"})
-    project.apply(workflow("trimming", "a0>a", a0="echo a >> app.log", a=trim, b=trim))
-    assert "or overwritten app.log" in project.run("trimming")["error"]
-    project.apply(workflow("trimming", "a>b", a=trim, b=trim, c="echo c >> app.log"))
-    project.succeed("trimming")
-    assert stored(project, "trimming", "app.log").split() == ["x", "x", "c"]
-
-
-def test_parallel_steps_may_not_both_use_a_log_as_a_list(project):
-    line = "grep -q new done.log || echo new >> done.log"
-    project.apply(workflow("listed", a="echo old > done.log"))
-    project.succeed("listed")
-    project.apply(workflow("listed", a=line, b=line))
-    assert "or overwritten done.log" in project.run("listed")["error"]
-
-
-def test_a_run_removes_the_lines_that_it_found_while_other_runs_append(project, tmp_path):
-    empty = f"mv {tmp_path}/empty {tmp_path}/emptying; : > app.log; {wait_until(tmp_path / 'end')}"
-    line = f"if [ -e {tmp_path}/empty ]; then {empty}; else cat {tmp_path}/n >> app.log; fi"
-    project.apply(job("emptied", line, code=".", concurrency="allow"))
-    for number in range(5):
-        if number == 2:
-            (tmp_path / "empty").touch()
-            emptying = start(project, "emptied")
-            wait_for((tmp_path / "emptying").exists, what="the run empties the log")
-        (tmp_path / "n").write_text(f"{number}\n")
-        project.succeed("emptied")
-    (tmp_path / "end").touch()
-    assert ended(project.node, emptying)["status"] == "success"
-    assert stored(project, "emptied", "app.log").split() == ["2", "3", "4"]
+def test_entries_of_a_fan_out_may_not_use_one_log(project):
+    line = "grep -qs order done.log || echo order $$ >> done.log"
+    project.apply(
+        workflow("listed", send={"type": "script", "config": {"run": line}, "each": "[1, 2]"})
+    )
+    project.run("listed")
+    assert "another entry changed done.log" in project.ctl("run", "list", "-o", "json").stdout
 
 
 def test_entries_that_run_one_at_a_time_see_each_other(project):
@@ -274,23 +250,22 @@ def test_a_repair_repeats_a_step_whose_files_another_day_has_replaced(project, t
     assert stored(project, "repeated", "all").split() == [day(2), day(3)]
 
 
-def test_a_repair_reuses_a_step_whose_files_are_its_own_or_logs(project, tmp_path):
-    load = f"echo $CHRONOS_DATE | tee -a etl.log $CHRONOS_DATE.csv >> {tmp_path}/loaded"
-    report = f"echo x >> etl.log; ! [ -e {tmp_path}/fail ] && cat $CHRONOS_DATE.csv"
-    document = workflow("logging", "load>a", "load>b", load=load, a=report, b=report)
+def test_a_repair_reuses_a_step_whose_files_are_its_own(project, tmp_path):
+    load = f"echo $CHRONOS_DATE | tee -a $CHRONOS_DATE.csv >> {tmp_path}/loaded"
+    report = f"! [ -e {tmp_path}/fail ] && cat $CHRONOS_DATE.csv"
+    document = workflow("dated", "load>a", "load>b", load=load, a=report, b=report)
     project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
     for ago in (9, 8):
-        project.repair("logging", "--date", day(ago))
+        project.repair("dated", "--date", day(ago))
     (tmp_path / "fail").touch()
     for ago in range(7, 2, -1):
-        project.try_ctl("job", "run", "logging", "--date", day(ago), "--wait", "1m")
+        project.try_ctl("job", "run", "dated", "--date", day(ago), "--wait", "1m")
     (tmp_path / "fail").unlink()
-    project.repair("logging", "--date", day(2))
-    project.ctl("repair", "logging", "--since", "8d", "--yes", "--wait")
+    project.repair("dated", "--date", day(2))
+    project.ctl("repair", "dated", "--since", "8d", "--yes", "--wait")
     days = [day(ago) for ago in range(9, 1, -1)]
     assert (tmp_path / "loaded").read_text().split() == days
-    assert [stored(project, "logging", f"{each}.csv").strip() for each in days] == days
-    assert sorted(stored(project, "logging", "etl.log").split()) == days + ["x"] * 2 * len(days)
+    assert [stored(project, "dated", f"{each}.csv").strip() for each in days] == days
 
 
 def test_a_repair_repeats_a_step_that_has_read_a_log_which_has_grown_since(project, tmp_path):
@@ -310,6 +285,21 @@ def test_a_repair_repeats_a_step_that_has_read_a_log_which_has_grown_since(proje
     project.repair("listing", "--since", "5d")
     orders = [stored(project, "listing", f"{day(ago)}.csv").split() for ago in (4, 3, 2)]
     assert orders == [["a"], [], ["b"]]
+
+
+def test_a_repair_does_not_add_the_lines_of_a_log_that_each_run_downloads(project, tmp_path):
+    source, fail = tmp_path / "source", tmp_path / "fail"
+    steps = {"fetch": f"cat {source} > access.log", "check": f"! [ -e {fail} ]"}
+    document = workflow("fetching", "fetch>check", **steps)
+    project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
+    for ago, lines in ((5, "a"), (4, "ab"), (3, "abc"), (2, "abcd")):
+        source.write_text("".join(f"{line}\n" for line in lines))
+        if ago == 3:
+            fail.touch()
+        project.try_ctl("job", "run", "fetching", "--date", day(ago), "--wait", "1m")
+        fail.unlink(missing_ok=True)
+    project.repair("fetching", "--since", "5d")
+    assert stored(project, "fetching", "access.log").split() == [*"abcd"]
 
 
 def test_a_repair_repeats_a_step_whose_partition_another_run_has_written(project, tmp_path):
@@ -499,11 +489,11 @@ def test_a_redaction_deletes_a_folder_s_logs_and_names_its_data(project, tmp_pat
     assert stored(project, "leaking", "count") == "7\n"
 
 
-def test_a_week_of_parallel_steps_rotates_a_log_that_a_redaction_then_searches(project, tmp_path):
+def test_a_week_of_steps_rotates_a_log_that_a_redaction_then_searches(project, tmp_path):
     project.write({"write.py": ROTATING})
     append = f"for i in 0 1 2; do echo day$(cat {tmp_path}/day)-$N-line$i >> app.log; done"
     steps = {"a": f"python3 write.py a {tmp_path}/day", **{n: f"N={n}; {append}" for n in "bc"}}
-    project.apply(workflow("rotating", **steps))
+    project.apply(workflow("rotating", "a>b", "b>c", **steps))
     for number in range(7):
         (tmp_path / "day").write_text(str(number))
         project.succeed("rotating")

@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 from contextlib import closing
-from itertools import permutations
 from pathlib import Path
 
 import pytest
@@ -163,96 +162,6 @@ async def test_a_change_survives_a_parallel_step_that_created_the_same_file(mach
     assert await machine.output("cat flag", ((first, changed, second),)) == "more"
 
 
-@pytest.mark.parametrize("origin", ["new", "code", "stored", "large"])
-async def test_a_log_gets_the_lines_of_parallel_steps_once(machine, origin):
-    async def step(text, *earlier):
-        ran = await machine.run(f"echo {text} >> sent.log", (*machine.commits, earlier))
-        return ran.folder.layer
-
-    if origin == "code":
-        machine.deploy({"sent.log": "0\n"})
-    elif origin != "new":
-        await machine.output(f"seq {300_000 if origin == 'large' else 1} > sent.log")
-    before = (await machine.output("cat sent.log 2>/dev/null | wc -l || true")).strip()
-    a, same, b = [await step(text) for text in "aab"]
-    after_a, after_both = await step("c", a), await step("d", b, a)
-    commits = (*machine.commits, (a, same, b, after_a, after_both))
-    added = await machine.output(f"tail -n +{int(before) + 1} sent.log", commits)
-    assert added.split() == [*"aabcd"]
-    assert (await machine.run("cat sent.log > /dev/null", commits)).folder is None
-
-
-ROTATE = "mv app.log.1 app.log.2; echo $N >> app.log; mv app.log app.log.1; echo $N$N > app.log"
-APPEND = "echo $N >> app.log"
-FILTER = "{ echo new$N; sort -r app.log; } > tmp; mv tmp app.log"
-
-
-@pytest.mark.parametrize(
-    ("lines", "expected"),
-    [
-        ((APPEND, ROTATE, APPEND), "a b bb c old older"),
-        ((APPEND, "rm app.log"), "a older"),
-        ((APPEND, "echo $N > app.log"), "a b older"),
-        ((APPEND, FILTER, APPEND), "a c newb old older"),
-        (("cp app.log app-copy.log",) * 2, "old old old older"),
-    ],
-)
-async def test_a_step_rotates_or_deletes_only_the_lines_that_it_found(machine, lines, expected):
-    await machine.output("echo older > app.log.1; echo old > app.log")
-    layers = [
-        (await machine.run(f"N={name}; {line}", machine.commits)).folder.layer
-        for name, line in zip("abc", lines, strict=False)
-    ]
-    for order in permutations(layers):
-        found = await machine.output("cat app*", (*machine.commits, order))
-        assert sorted(found.split()) == expected.split()
-
-
-@pytest.mark.parametrize(
-    ("line", "expected"),
-    [
-        (APPEND, ["ONLY_APPENDED"]),
-        ("grep -q x app.log || echo x >> app.log", ["READ_AND_APPENDED"]),
-        ("echo x > new.log", ["APPENDED"]),
-        ("{ echo header; echo x; } > rejects.log", ["APPENDED"]),
-        ("touch app.log; cat app.log", []),
-        ("mv app.log app.log.1", ["APPENDED", "EDITED"]),
-        (FILTER, ["EDITED"]),
-        ("echo x > app.log", ["EDITED"]),
-        ("gzip app.log", ["EDITED"]),
-    ],
-)
-async def test_a_change_says_how_much_it_depends_on_the_log_that_it_found(machine, line, expected):
-    for _ in range(2):
-        await machine.output("echo header > rejects.log; echo old >> app.log")
-    changes = (await machine.run(f"N=a; {line}")).folder
-    assert sorted(change.name for change in changes.logs.values()) == expected
-
-
-async def test_a_step_deletes_the_lines_of_its_branch_and_not_of_another(machine):
-    await machine.output("echo old > app.log")
-    ours, same, theirs = [
-        (await machine.run(f"echo {text} >> app.log", machine.commits)).folder.layer
-        for text in "aab"
-    ]
-    deletion = (await machine.run("rm app.log", (*machine.commits, (ours,)))).folder.layer
-    for order in permutations((ours, same, theirs)):
-        found = await machine.output("sort app.log", (*machine.commits, (*order, deletion)))
-        assert found.split() == ["a", "b"]
-
-
-async def test_a_branch_deletes_and_edits_a_log_to_which_another_has_appended(machine):
-    await machine.output("echo old > app.log")
-    theirs = (await machine.run("echo theirs >> app.log", machine.commits)).folder.layer
-    ours = ()
-    for line in ("rm app.log", "seq 3 > app.log", "sed -i 1d app.log"):
-        ours += ((await machine.run(line, (*machine.commits, ours))).folder.layer,)
-    for position in range(4):
-        order = (*ours[:position], theirs, *ours[position:])
-        found = await machine.output("sort app.log", (*machine.commits, order))
-        assert found.split() == ["2", "3", "theirs"]
-
-
 async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_path):
     line = f"pwd; touch {tmp_path}/$CHRONOS_EXECUTION_ID; ls {tmp_path}/exe_* | wc -l"
     wait = f"until [ $(ls {tmp_path}/exe_* | wc -l) = 2 ]; do sleep 0.02; done"
@@ -267,7 +176,7 @@ async def test_an_attempt_beside_another_gets_a_folder_of_its_own(machine, tmp_p
         ("rm n", True),
         ("touch new.db", True),
         ("touch n new", False),
-        ("echo x >> app.log", False),
+        ("echo x >> app.log", True),
     ],
 )
 async def test_two_changes_of_one_version_have_a_fingerprint_in_common(machine, line, is_conflict):
