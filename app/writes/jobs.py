@@ -12,6 +12,7 @@ from msgspec import structs
 from app.writes.command_passwords import check_command_passwords
 from app.writes.deleted_folders import check_deleted_folders
 from app.writes.early_readers import check_early_readers
+from app.writes.failure_handlers import check_failure_handlers
 from app.writes.fire_times import FireTimes
 from app.writes.followed_jobs import check_creation, check_deletion, check_edit
 from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
@@ -20,7 +21,7 @@ from app.writes.job_parser import JobParser
 from app.writes.namesakes import DeletedJob
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
-from app.writes.references import check_new_name
+from app.writes.references import check_references_to_renamed
 from app.writes.refused import Refused, known_job
 from app.writes.renames import (
     check_not_renamed,
@@ -30,7 +31,6 @@ from app.writes.renames import (
 from app.writes.secret_holders import holders_after, written_credentials
 from app.writes.secrets_in_values import check_secrets_in_values
 from app.writes.selectors import scoped_job
-from app.writes.step_cleanups import check_step_cleanups
 from app.writes.step_guarantees import check_step_guarantees
 from app.writes.timed_edits import TimedEdits
 from app.writes.visible_secrets import check_visible_secrets
@@ -255,7 +255,7 @@ class Jobs:
             check_command_passwords(spec, job)
             check_visible_secrets(spec, job)
             check_step_guarantees(self._view, spec, job, {})
-            check_step_cleanups(self._view, spec)
+            check_failure_handlers(self._view, spec)
             check_early_readers(spec, job)
             check_secrets_in_values(spec)
         spec = resolved_follower(self._view, spec, document, job)
@@ -308,7 +308,7 @@ class Jobs:
                 self._parser.warn_about_dependents(present, spec)
             if (spec.namespace, spec.name) != (present.namespace, present.name):
                 renamed = structs.replace(present, spec=spec)
-                check_new_name(self._view, present, renamed, actor)
+                check_references_to_renamed(self._view, present, renamed, actor)
             if spec.namespace != present.namespace and self._view.open_executions(job.id):
                 reason = f"the job's open runs stay in {present.namespace}"
                 hint = "later edits do not apply to them; cancel those that should not finish"
@@ -521,7 +521,7 @@ class Jobs:
                     check_command_passwords(spec, kept)
                     check_visible_secrets(spec, kept)
                     check_step_guarantees(self._view, spec, kept, unsaved)
-                    check_step_cleanups(self._view, spec)
+                    check_failure_handlers(self._view, spec)
                     check_early_readers(spec, None)
                     check_secrets_in_values(spec)
                     identity = ReplicatedJobData(

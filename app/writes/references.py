@@ -243,7 +243,7 @@ def warn_about_approvals(view: View, deleted: Resource, actor: str) -> None:
     _warn(deleted, workflows, actor, f"still names {name} as an approver; edit it")
 
 
-def check_new_name(view: View, before: Job, job: Job, actor: str) -> None:
+def check_references_to_renamed(view: View, before: Job, job: Job, actor: str) -> None:
     """Check what names a job that is renamed or moved, and warn about files that may do so too.
 
     Raises:

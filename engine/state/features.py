@@ -25,7 +25,7 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
     nodes = spec.target.options["nodes"].values() if spec.target and spec.is_workflow else ()
     if any(not isinstance(node.get("undoes", ""), str) for node in nodes):
         return 8, "a list in the field undoes of a step"
-    if any(node.get("recovers") for node in nodes):
+    if any("recovers" in node for node in nodes):
         return 8, "the field recovers of a step"
     requirements = (
         (level, f"the field {name} of a job")

@@ -69,6 +69,7 @@ class Flow:
         stopped: the steps in which a user rejected or cancelled something, which rules out a
             retry, each with the number of its runs that failed for no other reason.
         marks: the steps that a user marked as done or skipped.
+        recovered: the steps that do not run again, because a fallback has done their work.
         resumes: the run whose steps this run reuses, if any.
     """
 
@@ -94,6 +95,7 @@ class Flow:
     is_draining: bool = False
     unconfirmed: str = ""
     resumes: ExecutionId = ""
+    recovered: tuple[str, ...] = ()
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
         """Return whether another step may read the output of the step `node`."""
@@ -101,10 +103,10 @@ class Flow:
 
     def unhandled_failures(self, graph: Graph, rules: Rules) -> list[str]:
         """Return the failed steps that fail the workflow run, because nothing made up for them."""
-        if not rules.fails_runs_after_handlers:
+        if not rules.has_declared_handlers:
             return [name for name in self.failed if not graph.handlers_of(name)]
         skipped = {name for name, step in self.steps.items() if step.status is StepStatus.SKIPPED}
-        return [name for name in self.failed if not graph.handles_failure(name, skipped)]
+        return [name for name in self.failed if skipped.issuperset(graph.fallbacks_of(name))]
 
     def failed_only_by(self, cause: dict[str, int], graph: Graph, rules: Rules) -> bool:
         """Return whether there are unhandled failures, and `cause` counts all of them by step."""

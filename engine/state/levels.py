@@ -36,8 +36,7 @@ class LiveRules:
         self.has_vault_wildcards: Final = level >= 8
         self.holds_back_built_in_alerts: Final = level >= 8
         self.notes_emptied_backups: Final = level >= 8
-        self.presumes_undone_steps: Final = level >= 8
-        self.fails_runs_after_handlers: Final = level >= 8
+        self.has_declared_handlers: Final = level >= 8
         self.notes_abandoned_events: Final = level >= 8
 
 

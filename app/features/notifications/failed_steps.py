@@ -50,6 +50,6 @@ class FailedSteps:
         unhandled = []
         for name in graph.nodes:
             ended_us, step = self._steps.pop((event.execution.id, name), (0, None))
-            if step and ended_us >= result.started_us and not graph.handles_failure(name):
+            if step and ended_us >= result.started_us and not graph.fallbacks_of(name):
                 unhandled.append((ended_us, step))
         return min(unhandled)[1] if unhandled else None

@@ -174,7 +174,7 @@ def _has_succeeded_since(
         # The run in which the step failed succeeded: it retried the step, or handled the failure.
         workflow = view.job(workflow_id(job_id))
         graph = workflow and graph_of(view.as_upgraded(workflow))
-        return not (graph and graph.handles_failure(job_id.partition(".")[2]))
+        return not (graph and graph.fallbacks_of(job_id.partition(".")[2]))
     return last.scheduled_us >= failure.fire_us
 
 

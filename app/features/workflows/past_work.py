@@ -49,7 +49,7 @@ class PastWork:
         self.outputs |= {node: {NO_ENTRY: output} for node, output in start.steps.items()}
         self.outputs |= {node: dict(outputs) for node, outputs in start.entries.items()}
         self.unfinished = defaultdict[str, dict[str, PastStep]](dict)
-        self.keys = {node: [NO_ENTRY] for node in start.steps}
+        self.keys = {node: [NO_ENTRY] for node in (*start.steps, *start.recovered)}
         latest = defaultdict[str, dict[int | None, PastStep]](dict)
         self.marks = {node: mark for node, mark in start.marks.items() if node in start.steps}
         marked_us = dict[str, int]()

@@ -203,7 +203,7 @@ class ResumePlanner:
         changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks])
         changes.add_missing_files(self._steps_without_files(past))
         # A step can be reused only together with the steps before it.
-        intact = {*options.reuse}.union(*map(graph.preceding, options.reuse))
+        reused = {*options.reuse}.union(*map(graph.preceding, options.reuse))
         repeats_of = partial(
             steps_to_repeat,
             graph,
@@ -213,7 +213,7 @@ class ResumePlanner:
             requested=options.restart_from,
             marked=marked,
             outdated=outdated_steps(graph, past.steps, past.start.steps).difference(work.marks),
-            intact=intact if self._view.rules().presumes_undone_steps else graph.nodes,
+            not_cleaned_up=reused if self._view.rules().has_declared_handlers else graph.nodes,
         )
         repeats = changes.propagate(repeats_of, unsuccessful)
         changed = {
@@ -223,11 +223,12 @@ class ResumePlanner:
         # A new mark stands, but a cleanup must follow the setup that is now repeated.
         standing = [node for node in marks if not graph.nodes[node].undoes]
         done = past.checkpoint(graph, sub_runs, changes.relisted)
-        checkpoint = done.without(graph, repeats.steps.difference(standing))
+        checkpoint = done.without(graph, repeats._replace(steps=repeats.steps.difference(standing)))
         checkpoint.marks.update(marks)
 
         step_risks = StepRisks(self._view, job, past, self._is_deleted)
-        risks += [*sub_risks, *step_risks.of_ambiguous_ends(), *step_risks.of_removed_steps()]
+        risks += [*sub_risks, *step_risks.of_ambiguous_ends(repeats.recovered)]
+        risks += step_risks.of_removed_steps()
         risks += step_risks.of_duplicates(repeats.duplicated - {*marks}, marked, changed)
         risks += step_risks.of_cleanups(repeats.cleaned_up)
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changed

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from graphlib import TopologicalSorter
 
 from app.features.workflows.schemas import ResumeStep
-from engine.model.workflows.checkpoint import Checkpoint
+from engine.model.workflows.checkpoint import RECOVERED, Checkpoint
 from engine.model.workflows.workflow import Graph, Step, StepStatus, is_instant_step
 from engine.state.rules.joins import evaluate_join
 
@@ -25,6 +25,10 @@ def preview_steps(graph: Graph, done: Checkpoint, reasons: Mapping[str, str]) ->
             results[name] = Step(status=StepStatus.SKIPPED)
             reason = "its branch is not taken if the other steps succeed"
             step = ResumeStep(step=name, action="skip", reason=reason)
+        elif name in done.recovered:
+            results[name] = RECOVERED
+            reason = f"it has failed, and {' or '.join(graph.fallbacks_of(name))} makes up for that"
+            step = ResumeStep(step=name, action="reuse", reason=reason)
         elif name in done.steps:
             reason = "it was marked or repaired" if name in done.marks else "it has succeeded"
             step = ResumeStep(step=name, action="reuse", reason=reason)

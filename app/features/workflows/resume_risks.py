@@ -27,9 +27,10 @@ class StepRisks:
     ):
         self._view, self._job, self._past, self._is_deleted = view, job, past, is_deleted
 
-    def of_ambiguous_ends(self) -> Iterator[str]:
-        """Yield a risk for each `at_most_once` step that ended without a known result."""
-        for node in filter(self._is_in_doubt, graph_of(self._job).nodes):
+    def of_ambiguous_ends(self, recovered: Collection[str]) -> Iterator[str]:
+        """Yield a risk for each `at_most_once` step that runs again after an unknown result."""
+        nodes = (node for node in graph_of(self._job).nodes if node not in recovered)
+        for node in filter(self._is_in_doubt, nodes):
             name = job_run_by(self._job.spec, node)
             job = self._view.job(name) if name else step_job(self._job, node)
             if job and job.spec.guarantee is Guarantee.AT_MOST_ONCE:

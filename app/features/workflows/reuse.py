@@ -106,7 +106,8 @@ class StepChanges:
 
     def _result_readers(self, repeats: Repeats, failed: Collection[str]) -> dict[str, str]:
         """Return the finished steps that read a result which the new run replaces."""
-        sources = {*failed, *self.relisted, *self._graph.with_descendants(self.reasons)}
+        retried = {*failed}.difference(repeats.recovered)
+        sources = {*retried, *self.relisted, *self._graph.with_descendants(self.reasons)}
         sources |= repeats.steps - computed_steps(self._graph, repeats.steps)
         reason = "it reads the result of a step that runs again"
         return dict.fromkeys(self._readers_of(sources, self._done), reason)

@@ -19,7 +19,7 @@ from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
 from engine.model.runs.sealed import shown_inputs
-from engine.model.workflows.checkpoint import StepMark
+from engine.model.workflows.checkpoint import RECOVERED, StepMark
 from engine.model.workflows.step_output import NestedTooDeeply, parse_output, shown_output
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
 from engine.state.flow_progress import Progress
@@ -89,7 +89,9 @@ def finished_step_states(
         written[step.node].append(step)
     work = PastWork(steps, records)
     over = {name: _recorded_step_state(ends, work) for name, ends in written.items()}
-    states = _with_marks(_infer_unrecorded_steps(graph, written, work) | over, work.marks)
+    states = _with_marks(
+        _infer_unrecorded_steps(graph, written, work, records.start.recovered) | over, work.marks
+    )
     for name in (records.workers.keys() & states.keys()) - work.marks.keys():
         statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
         states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
@@ -97,7 +99,7 @@ def finished_step_states(
 
 
 def _infer_unrecorded_steps(
-    graph: Graph, written: Mapping[str, list[PastStep]], work: PastWork
+    graph: Graph, written: Mapping[str, list[PastStep]], work: PastWork, recovered: Sequence[str]
 ) -> dict[str, NodeState]:
     """Infer the status of the steps that have no history record, using the workflow's rules."""
     states, resolved = dict[str, NodeState](), dict[str, Step]()
@@ -116,7 +118,9 @@ def _infer_unrecorded_steps(
             }
         elif not node.compensates:
             step = evaluate_join(graph, node.condition, edges, resolved) if edges else _FIRST
-            if step.status is StepStatus.READY:
+            if name in recovered:
+                step = RECOVERED
+            elif step.status is StepStatus.READY:
                 step = _PASSED if is_instant_step(node) else _NOT_REACHED
             resolved[name] = step
             states[name] = {"status": _node_status(step.status), "error": step.error}

@@ -27,6 +27,7 @@ class RunStart(Value, frozen=True, kw_only=True):
     entries: dict[str, dict[str, str]] = field(default_factory=dict)
     sub_runs: dict[str, dict[str, ExecutionId]] = field(default_factory=dict)
     marks: dict[str, StepMark] = field(default_factory=dict)
+    recovered: tuple[str, ...] = ()
 
 
 class RunRecords(NamedTuple):
@@ -55,6 +56,7 @@ def record_row(event: FlowPrepared | StepSpread) -> tuple[str, str, str, str]:
             steps=checkpoint.steps,
             entries=checkpoint.entries,
             marks=checkpoint.marks,
+            recovered=checkpoint.recovered,
             sub_runs={
                 node: {key: inner.run for key, inner in runs.items()}
                 for node, runs in checkpoint.sub_runs.items()

@@ -80,9 +80,9 @@ class Node(Checked):
     undoes: str | tuple[str, ...] = ""
     """The earlier step or steps that this cleanup step undoes, or [] for none. A resume or retry
     repeats them if work before the cleanup must run again. Required if the workflow has retries."""
-    recovers: bool = False
-    """The step makes up for the failure that its `failure` edge leads from, so that the run can
-    still succeed."""
+    recovers: bool | None = None
+    """Whether the step makes up for the failure that its `failure` edge leads from, so that the run
+    can still succeed. Required if its branch merges with the work after the failed step."""
     position: Position | None = None
     """Where the editor shows the step."""
     timeout: Duration = ""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from hashlib import blake2b
 from typing import Any, Final
 
@@ -13,10 +13,15 @@ from msgspec import field, structs
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
 from engine.model.runs.sealed import is_sealed
-from engine.model.workflows.workflow import Graph
+from engine.model.workflows.repeats import Repeats
+from engine.model.workflows.workflow import Graph, Step, StepStatus
 
 NO_ENTRY: Final = ""
 """The entry key of a workflow step that does not fan out."""
+RECOVERED: Final = Step(
+    status=StepStatus.FAILED, error="it failed earlier, and a fallback made up for it"
+)
+"""The state of a step that does not run again, because its fallback has done the work."""
 
 
 class StepMark(Value, frozen=True, kw_only=True):
@@ -42,6 +47,7 @@ class Checkpoint(Value, frozen=True, kw_only=True):
         entries: the outputs of the successful entries of other fan-out steps, by entry key.
         sub_runs: the checkpoints of sub-workflow runs that did not succeed, by step and entry key.
         marks: the steps that a user marked as done or skipped. Only those in `steps` are reused.
+        recovered: the failed steps whose work a fallback has done.
     """
 
     run: ExecutionId
@@ -51,10 +57,11 @@ class Checkpoint(Value, frozen=True, kw_only=True):
     entries: dict[str, dict[str, str]] = field(default_factory=dict)
     sub_runs: dict[str, dict[str, Checkpoint]] = field(default_factory=dict)
     marks: dict[str, StepMark] = field(default_factory=dict)
+    recovered: tuple[str, ...] = ()
 
-    def without(self, graph: Graph, repeated: Collection[str]) -> Checkpoint:
+    def without(self, graph: Graph, repeats: Repeats) -> Checkpoint:
         """Return the work that a run of `graph` reuses if it repeats the given steps."""
-        valid = graph.nodes.keys() - repeated - {*graph.undoing.values()}
+        valid = graph.nodes.keys() - repeats.steps - {*graph.undoing.values()}
         return structs.replace(
             self,
             steps={name: output for name, output in self.steps.items() if name in valid},
@@ -65,6 +72,7 @@ class Checkpoint(Value, frozen=True, kw_only=True):
                 for name, mark in self.marks.items()
                 if name in valid
             },
+            recovered=repeats.recovered,
         )
 
 

@@ -20,11 +20,13 @@ class Repeats(NamedTuple):
             failed step asks to repeat. An `at_most_once` step among them needs the user's consent.
         cleaned_up: those that a cleanup step without `undoes` may have undone, with that step.
             Only the user can know, so they rule out a retry, and a resume needs the user's consent.
+        recovered: the failed steps that do not run again, because a fallback has done their work.
     """
 
     steps: set[str]
     duplicated: set[str]
     cleaned_up: Mapping[str, str] = {}
+    recovered: tuple[str, ...] = ()
 
 
 def steps_to_repeat(
@@ -37,7 +39,7 @@ def steps_to_repeat(
     changed: Collection[str] = (),
     marked: Collection[str] = (),
     outdated: Collection[str] = (),
-    intact: Collection[str] = (),
+    not_cleaned_up: Collection[str] = (),
 ) -> Repeats:
     """Return the steps that failed, were undone or have changed, and those that follow them.
 
@@ -50,18 +52,68 @@ def steps_to_repeat(
         changed: the steps that would be given another definition or other values.
         marked: the steps that a user marked as done, skipped or repaired separately.
         outdated: the steps that a retry would have repeated, if it had reached them.
-        intact: the steps that no cleanup step has undone, unless it names them.
+        not_cleaned_up: the steps that no cleanup step has undone, unless it names them.
     """
-    succeeded = {*effective, *marked}.difference(failed)
+    begun = {*effective, *partial}
+
+    def repeats_if(recovered: set[str]) -> Repeats:
+        return _repeats(
+            graph,
+            failed={*failed} - recovered,
+            finished={*effective, *marked}.difference(failed) | recovered,
+            begun=begun,
+            requested=requested,
+            changed=changed,
+            marked=marked,
+            outdated=outdated,
+            not_cleaned_up=not_cleaned_up,
+        )
+
+    recovered, duplicated = _recovered_steps(graph, failed, begun.union(marked)), set[str]()
+    while True:  # a step gets another try if its fallback's result is discarded
+        repeats = repeats_if(recovered)
+        duplicated |= repeats.duplicated
+        kept = {
+            name
+            for name in recovered
+            if repeats.steps.isdisjoint([name, *graph.fallbacks_of(name)])
+        }
+        if kept == recovered:
+            return repeats._replace(duplicated=duplicated, recovered=tuple(sorted(kept)))
+        recovered = kept
+
+
+def _recovered_steps(graph: Graph, failed: Collection[str], begun: set[str]) -> set[str]:
+    """Return the failed steps whose fallback has done some work, itself or by its own fallback."""
+
+    def replaced_by(name: str) -> list[str]:
+        edges = graph.before.get(name, ()) if graph.nodes[name].recovers else ()
+        return [edge.node for edge in edges if edge.when == "failure" and edge.node in failed]
+
+    replaced = [step for name in begun & graph.nodes.keys() for step in replaced_by(name)]
+    return {*reachable(replaced, replaced_by)}
+
+
+def _repeats(
+    graph: Graph,
+    *,
+    failed: set[str],
+    finished: set[str],
+    begun: set[str],
+    requested: Collection[str],
+    changed: Collection[str],
+    marked: Collection[str],
+    outdated: Collection[str],
+    not_cleaned_up: Collection[str],
+) -> Repeats:
     unblocked = {
         edge.node for name in marked for edge in graph.after.get(name, ()) if edge.when != "failure"
     }
-    affected = graph.with_descendants([*failed, *outdated, *(unblocked - succeeded)])
-    expected = graph.with_descendants(requested) | _reactions(graph, affected, succeeded, outdated)
-    begun = {*effective, *partial}
+    affected = graph.with_descendants([*failed, *outdated, *(unblocked - finished)])
+    expected = graph.with_descendants(requested) | _reactions(graph, affected, finished, outdated)
     undone = {name for name, compensation in graph.undoing.items() if compensation in begun}
     repeated = expected | graph.with_descendants([*undone, *changed])
-    unconfirmed, cleaned_up = begun.difference(marked, intact), dict[str, str]()
+    unconfirmed, cleaned_up = begun.difference(marked, not_cleaned_up), dict[str, str]()
     while True:  # a repeated step can in turn need what another cleanup step has undone
         running = affected | repeated
         setups = _needed_setups(graph, repeated & begun, running) - undone
@@ -137,7 +189,7 @@ def with_harmless_cleanups(workflow: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _reactions(
-    graph: Graph, affected: set[str], succeeded: set[str], outdated: Collection[str]
+    graph: Graph, affected: set[str], finished: set[str], outdated: Collection[str]
 ) -> set[str]:
     """Return the error handlers and cleanup steps of failed steps, and what follows only them.
 
@@ -149,7 +201,7 @@ def _reactions(
         reacts = any(
             runs_after_failure(graph.nodes[name].condition, edge.when)
             and edge.node in affected
-            and (edge.node in repeated or edge.node not in succeeded)
+            and (edge.node in repeated or edge.node not in finished)
             for edge in graph.before[name]
         )
         if reacts or repeated.issuperset(before[name]):

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from itertools import chain
 from typing import Final, NamedTuple
@@ -165,38 +165,9 @@ class Graph:
         """Return the steps that a step's `failure` edges lead to."""
         return [edge.node for edge in self.after.get(node, ()) if edge.when == "failure"]
 
-    def handles_failure(self, node: str, skipped: Container[str] = ()) -> bool:
-        """Return whether the steps that are not `skipped` make up for the failure of a step.
-
-        A handler does so if it has `recovers`, or if its branch leads to the work that would have
-        followed the failed step. If one of those fails too, that is a new failure.
-        """
-
-        def started_after(step: str) -> list[str]:
-            return [edge.node for edge in self.after.get(step, ()) if edge.node not in skipped]
-
-        def past_instant(step: str) -> list[str]:
-            return self._after_success(step) if is_instant_step(self.nodes[step]) else []
-
-        handlers = [name for name in self.handlers_of(node) if name not in skipped]
-        if any(self.nodes[name].recovers for name in handlers):
-            return True
-        if not handlers:
-            return False
-        first = self._after_success(node)
-        # A handler that also follows a success only reports the result, whatever it is.
-        fallbacks = {*handlers}.difference(reachable(first, self._after_success))
-        merged = {*reachable(fallbacks, started_after)}.intersection(reachable(first, past_instant))
-        steps = (self.nodes[name] for name in merged)
-        return any(not (is_instant_step(step) or step.undone_steps) for step in steps)
-
-    def _after_success(self, node: str) -> list[str]:
-        """Return the steps that directly follow a step's success, without handlers and cleanups."""
-        return [
-            edge.node
-            for edge in self.after.get(node, ())
-            if not runs_after_failure(self.nodes[edge.node].condition, edge.when)
-        ]
+    def fallbacks_of(self, node: str) -> list[str]:
+        """Return the handlers that make up for the failure of a step."""
+        return [name for name in self.handlers_of(node) if self.nodes[name].recovers]
 
     def with_descendants(self, nodes: Iterable[str]) -> set[str]:
         """Return the given steps and all steps downstream of them."""

@@ -93,7 +93,7 @@ def prepared(state: State, event: FlowPrepared) -> None:
     if state.rules.keeps_working_folders:
         flow.resumes = checkpoint.run
     flow.marks = {name: mark for name, mark in checkpoint.marks.items() if name in checkpoint.steps}
-    flow.known_entries = dict(checkpoint.entries)
+    flow.known_entries, flow.recovered = dict(checkpoint.entries), checkpoint.recovered
     flow.sub_runs = {name: dict(runs) for name, runs in checkpoint.sub_runs.items()}
     state.resumed[checkpoint.run] = event.run
     if len(state.resumed) > RESUMED_MAX:
@@ -128,9 +128,9 @@ def sub_run_checkpoint(flow: Flow, part: Part, job: Job) -> Checkpoint | None:
 def prepare_retry(flow: Flow, graph: Graph, rules: Rules) -> None:
     """Keep the results of a failed attempt that the next one reuses, and discard the others."""
     if rules.repeats_undone_steps:
-        repeated = _repeats(flow, graph, flow.effective, rules).steps
-        repeated.update(graph.undoing.values())
-        flow.undone = {}
+        repeats = _repeats(flow, graph, flow.effective, rules)
+        repeated = repeats.steps.union(graph.undoing.values())
+        flow.undone, flow.recovered = {}, repeats.recovered
         for name in repeated:
             for results in (flow.known, flow.known_entries, flow.marks):
                 results.pop(name, None)
@@ -151,11 +151,11 @@ def prepare_retry(flow: Flow, graph: Graph, rules: Rules) -> None:
 def _repeats(flow: Flow, graph: Graph, effective: set[str], rules: Rules) -> Repeats:
     return steps_to_repeat(
         graph,
-        flow.failed,
+        {*flow.failed, *flow.recovered} - flow.succeeded.keys(),
         effective,
         partial=partly_done(flow.sub_runs),
         marked=flow.marks,
-        intact=() if rules.presumes_undone_steps else graph.nodes,
+        not_cleaned_up=() if rules.has_declared_handlers else graph.nodes,
     )
 
 
@@ -222,7 +222,7 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
             from engine.state.migrations.workflow_repeats import former_sub_run_repeats
 
             repeats = former_sub_run_repeats(graph, done, inner.failed, inner.undone)
-        flow.sub_runs.setdefault(part.node, {})[key] = done.without(graph, repeats.steps)
+        flow.sub_runs.setdefault(part.node, {})[key] = done.without(graph, repeats)
         is_unsafe = any(_is_at_most_once(state, event.job, name) for name in repeats.duplicated)
         if is_unsafe or repeats.cleaned_up:
             flow.in_doubt = part.node

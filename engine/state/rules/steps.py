@@ -11,6 +11,7 @@ from engine.core import limits
 from engine.core.ids import ExecutionId, Instant
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
+from engine.model.workflows.checkpoint import RECOVERED
 from engine.model.workflows.step_output import unavailable
 from engine.model.workflows.workflow import (
     AdjacentStep,
@@ -70,6 +71,8 @@ def _initial_step(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
     """Return the state of a step that its workflow has reached: ready, or already finished."""
     if (reused := flow.known.pop(name, None)) is not None:
         return reused
+    if name in flow.recovered:
+        return RECOVERED
     if flow.abort and (flow.is_draining or name not in graph.cleanup):
         return structs.replace(SKIPPED, error=flow.abort.reason)
     if is_instant_step(graph.nodes[name]):

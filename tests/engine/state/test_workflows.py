@@ -181,6 +181,21 @@ def test_fan_out_accepts_an_empty_list_and_rejects_other_types(values, reason):
     assert names(flows) == (["a"] if reason else ["a", "c"])
 
 
+def test_retries_keep_the_work_of_a_fallback():
+    flows = Flows(lambda name, _run: "ok" if name == "invoice" else None)
+    once = {**HTTP, "retry_policy": {"max_attempts": 1}}
+    flows.workflow(
+        {"card": once, "invoice": {**HTTP, "recovers": True, "undoes": []}, "ship": once},
+        *("card -> invoice: failure", "card -> ship", "invoice -> ship"),
+        retry_policy={"max_attempts": 3, "initial_interval": "1s"},
+    )
+    flows.begin()
+    for _ in range(3):
+        flows.finish()
+        flows.now += 60 * SECOND
+    assert names(flows) == ["card", "invoice", "ship", "ship", "ship"]
+
+
 def test_retry_resumes_from_the_failed_step():
     tries = []
 
@@ -421,6 +436,9 @@ def graphs(draw):
         for a in range(b)
         if draw(st.integers(0, 2)) == 0
     ]
+    for name, node in nodes.items():
+        if any(edge.endswith(f"> {name}: failure") for edge in edges):
+            node["recovers"] = draw(st.booleans())
     return nodes, edges, draw(st.sets(st.sampled_from(sorted(nodes))))
 
 
@@ -472,20 +490,10 @@ def expected(nodes, edges, broken):
 
 
 def is_made_up_for(failed, nodes, edges, ran):
-    """Reference implementation that returns whether a step's fallback has merged again."""
-    links = [(edge.replace(":", "") + " success").split()[:4] for edge in edges]
-    needing, next_work, handlers, fallback = {failed}, set(), set(), set()
-    for source, _, target, when in links:  # they are ordered by their targets
-        if source in needing and when == "success" and "success" in nodes[target]["condition"]:
-            needing.add(target)
-            if source == failed:
-                next_work.add(target)
-        if (source, when) == (failed, "failure"):
-            handlers.add(target)
-    for source, _, target, _ in links:
-        if target in ran and (source in fallback or target in handlers - needing):
-            fallback.add(target)
-    return bool(next_work & fallback)
+    """Reference implementation that returns whether a step's fallback has run."""
+    return any(
+        f"{failed} -> {name}: failure" in edges and nodes[name].get("recovers") for name in ran
+    )
 
 
 TAKEN = {

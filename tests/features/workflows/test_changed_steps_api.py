@@ -133,7 +133,7 @@ async def test_a_longer_list_runs_only_its_new_entries_and_the_steps_after_it(wo
 
 async def test_a_step_that_read_a_failure_runs_again(workflows):
     tell = call("tell-${{ steps.a.status }}", condition="any_success")
-    nodes = {name: call(name) for name in "abz"} | {"tell": tell}
+    nodes = {name: call(name) for name in "az"} | {"b": call("b", recovers=False), "tell": tell}
     await workflows.create(nodes, "a -> b: failure", "a -> tell", "b -> tell", "tell -> z")
     await workflows.resume(await workflows.start(broken="az"))
     assert workflows.called == ["a", "tell-success", "z"]

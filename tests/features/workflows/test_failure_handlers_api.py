@@ -8,6 +8,7 @@ NOTIFIED = "charge -> copy, copy -> pub, copy -> notify: failure"
 MIRRORED = "copy -> mirror: failure, copy -> load, mirror -> load"
 ALWAYS = {"condition": "all_complete"}
 RECOVERS = {"recovers": True}
+MIRROR = {"mirror": RECOVERS}
 NEVER = {"type": "condition", "config": {"expression": "false"}}
 
 
@@ -16,15 +17,19 @@ def workflows(api_node, client):
     return Workflows(api_node, client)
 
 
-async def create(workflows, edges, **fields):
-    """Create a workflow whose steps send requests, unless their `fields` have a type."""
+def nodes_of(edges, **fields):
+    """Return the steps of some edges, which send requests unless their `fields` have a type."""
     names = edges.replace(",", "").replace(":", "").split()
     nodes = {
         name: call(name) for name in names if name not in ("->", "failure", "complete", "true")
     }
     for name, own in fields.items():
         nodes[name] = own if "type" in own else nodes[name] | own
-    await workflows.create(nodes, *edges.split(", "))
+    return nodes
+
+
+async def create(workflows, edges, **fields):
+    await workflows.create(nodes_of(edges, **fields), *edges.split(", "))
 
 
 @pytest.mark.parametrize(
@@ -58,7 +63,13 @@ async def create(workflows, edges, **fields):
             "charge copy notify",
             "copy",
         ),
-        (f"{NOTIFIED}, pub -> mail, notify -> mail", {}, "copy", "charge copy notify mail", "copy"),
+        (
+            f"{NOTIFIED}, pub -> mail, notify -> mail",
+            {"notify": {"recovers": False}},
+            "copy",
+            "charge copy notify mail",
+            "copy",
+        ),
         (
             f"lock -> copy, {MIRRORED}",
             {"load": {"undoes": "lock"}},
@@ -66,14 +77,20 @@ async def create(workflows, edges, **fields):
             "lock copy mirror load",
             "copy",
         ),
-        (MIRRORED, {}, "copy", "copy mirror load", ""),
-        (MIRRORED, {"load": {"condition": "any_success"}}, "copy", "copy mirror load", ""),
-        (f"{MIRRORED}, load -> pub", {"load": {"type": "join"}}, "copy", "copy mirror pub", ""),
-        (MIRRORED, {}, "copy mirror", "copy mirror", "copy"),
-        (MIRRORED, {}, "copy load", "copy mirror load", "load"),
+        (MIRRORED, MIRROR, "copy", "copy mirror load", ""),
+        (MIRRORED, MIRROR | {"load": {"condition": "any_success"}}, "copy", "copy mirror load", ""),
+        (
+            f"{MIRRORED}, load -> pub",
+            MIRROR | {"load": {"type": "join"}},
+            "copy",
+            "copy mirror pub",
+            "",
+        ),
+        (MIRRORED, MIRROR, "copy mirror", "copy mirror", "mirror"),
+        (MIRRORED, MIRROR, "copy load", "copy mirror load", "load"),
         (
             f"{MIRRORED}, mirror -> tape: failure, tape -> load",
-            {},
+            MIRROR | {"tape": RECOVERS},
             "copy mirror",
             "copy mirror tape load",
             "",
@@ -111,3 +128,67 @@ async def test_only_the_step_after_a_failure_edge_can_recover(client):
     document = {"name": "nightly", "nodes": nodes, "edges": ["copy -> tidy: complete"]}
     response = await client.post("/api/v1/workflows", json=document)
     assert (response.status_code, "no failure edge" in response.text) == (400, True)
+
+
+@pytest.mark.parametrize(
+    "edges", [MIRRORED, "copy -> mirror: failure, copy -> a, a -> load, mirror -> load"]
+)
+async def test_a_handler_whose_branch_merges_again_must_say_whether_it_recovers(client, edges):
+    document = {"name": "nightly", "nodes": nodes_of(edges), "edges": edges.split(", ")}
+    response = await client.post("/api/v1/workflows", json=document)
+    assert (response.status_code, "mirror.recovers" in response.text) == (400, True)
+
+
+FALLBACK = RECOVERS | {"undoes": []}
+TAPED = f"{MIRRORED}, mirror -> tape: failure, tape -> load"
+
+
+@pytest.mark.parametrize(
+    ("edges", "broken", "called"),
+    [
+        (MIRRORED, "copy load", "load"),
+        (MIRRORED, "copy mirror", "copy load"),
+        (TAPED, "copy mirror load", "load"),
+        (
+            "copy -> mirror: failure, mirror -> check, copy -> load, check -> load",
+            "copy check",
+            "check load",
+        ),
+    ],
+)
+async def test_a_resume_does_not_repeat_what_a_fallback_has_done(workflows, edges, broken, called):
+    fallbacks = {name: FALLBACK for name in ("mirror", "tape") if name in edges}
+    await create(workflows, edges, **fallbacks)
+    run = await workflows.resume(await workflows.start(broken=broken.split()))
+    assert (run["status"], workflows.called) == ("success", called.split())
+
+
+async def test_a_failure_stands_through_several_resumes(workflows, client):
+    await create(workflows, f"{MIRRORED}, load -> pub", mirror=FALLBACK)
+    run = await workflows.resume(await workflows.start(broken=["copy", "load"]), broken=["pub"])
+    run = await workflows.resume(run)
+    assert (run["status"], workflows.called) == ("success", ["pub"])
+    assert [run["node_states"][name]["status"] for name in ("copy", "mirror")] == [
+        "failed",
+        "reused",
+    ]
+
+
+async def test_a_user_can_try_the_failed_step_again(workflows):
+    await create(workflows, MIRRORED, mirror=FALLBACK)
+    await workflows.resume(await workflows.start(broken=["copy", "load"]), **{"from": ["copy"]})
+    assert workflows.called == ["copy", "load"]
+
+
+async def test_a_failed_step_runs_again_if_its_fallback_was_undone(workflows):
+    nodes = nodes_of(MIRRORED, mirror=FALLBACK) | {"undo": call("undo", compensates="mirror")}
+    await workflows.create(nodes, *MIRRORED.split(", "))
+    await workflows.resume(await workflows.start(broken=["copy", "load"]))
+    assert workflows.called == ["copy", "load"]
+
+
+async def test_a_sub_workflow_keeps_the_work_of_its_fallback(workflows):
+    await workflows.create(nodes_of(MIRRORED, mirror=FALLBACK), *MIRRORED.split(", "), name="a")
+    await workflows.create({"inner": {"type": "sub_workflow", "config": {"workflow": "a"}}})
+    run = await workflows.resume(await workflows.start(broken=["copy", "load"]))
+    assert (run["status"], workflows.called) == ("success", ["load"])

@@ -203,7 +203,7 @@ class Results(Check):
         if job.spec.is_workflow:
             graph = graph_of(job)
             for name, node in graph.nodes.items():
-                if not node.compensates and not graph.handles_failure(name):
+                if not node.compensates and not graph.fallbacks_of(name):
                     for item in ENTRIES if node.each else (-1,):
                         is_done = (*work, name, item) in self._done
                         ensure(is_done, f"success: {run.id} succeeds without {name}[{item}]")

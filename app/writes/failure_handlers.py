@@ -1,0 +1,39 @@
+"""Refuses a workflow in which Chronos would have to guess what a step after a failure does."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.job import JobSpec
+from engine.model.workflows.failure_handlers import undeclared_fallbacks
+from engine.model.workflows.repeats import undeclared_cleanups
+from engine.model.workflows.workflow import graph_of_target
+from engine.state.view import View
+
+_CLEANUP: Final = (
+    "the step runs after a failure, so a retry must know which earlier steps it undoes"
+)
+_CLEANUP_HINT: Final = "set undoes: STEP, or undoes: [] if it undoes nothing"
+_FALLBACK: Final = (
+    "the step runs if {0} fails, and leads on to the work after {0}, so the run must know whether "
+    "it makes up for that failure"
+)
+_FALLBACK_HINT: Final = "set recovers: true for a fallback, or recovers: false to fail the run"
+
+
+def check_failure_handlers(view: View, spec: JobSpec) -> None:
+    """Require `recovers` where a handler's branch merges again, and `undoes` with retries."""
+    if not (spec.is_workflow and spec.target and view.rules().has_declared_handlers):
+        return
+    graph, nodes = graph_of_target(spec.target), f"dispatch.{spec.protocol}.nodes"
+    problems = [
+        Problem(f"{nodes}.{step}.recovers", _FALLBACK.format(failed), _FALLBACK_HINT)
+        for step, failed in undeclared_fallbacks(graph).items()
+    ]
+    if spec.retry_policy.max_attempts > 1:
+        problems += [
+            Problem(f"{nodes}.{step}.undoes", _CLEANUP, _CLEANUP_HINT)
+            for step in undeclared_cleanups(graph)
+        ]
+    InvalidDocument.raise_if_any(problems)
