@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from app.writes.gate import Gate
 from app.writes.policies import PolicyViolationError, merge_violations
@@ -70,6 +71,14 @@ class JobPlan:
     jobs: dict[int, PlannedJob] = field(default_factory=dict)
     refusals: dict[int, InvalidDocument | Refused] = field(default_factory=dict)
 
+    @contextmanager
+    def noting_refusal(self, index: int) -> Iterator[None]:
+        """Record why a document is refused, so that the others are still planned."""
+        try:
+            yield
+        except (InvalidDocument, Refused) as error:
+            self.refusals[index] = error
+
     def accepted_jobs(self, path_of: Callable[[int], str]) -> list[PlannedJob]:
         """Return the jobs if no document is refused. `path_of` names a document in an error.
 
@@ -114,23 +123,31 @@ async def plan_jobs(
     claims = Counter(job.id for job in stored if job)
     renamed = jobs_by_former_name(gate.view, claims) if None in stored else {}
     plan = JobPlan()
-    for index, (document, before) in enumerate(zip(documents, stored, strict=True)):
-        options: dict[str, Any] = {"actor": actor, "request_id": f"dry:{index}", "dry_run": True}
-        try:
-            if before is None:
+
+    def plan_new_jobs() -> None:
+        for index, (document, before) in enumerate(zip(documents, stored, strict=True)):
+            if before is not None:
+                continue
+            with plan.noting_refusal(index):
                 check_id_is_unused(gate.view, document)
-                (after,) = await gate.jobs.create([document], **options)
+                after = gate.jobs.preview_new(document, actor=actor, request_id=f"dry:{index}")
                 refuse_former_name(document, after.spec, renamed, actor)
                 if is_whole:
                     refuse_undeclared_rename(gate.view, document, after.spec, claims)
-            else:
-                if claims[before.id] > 1 and before.name != document.get("name"):
-                    raise _reused_name(document)
-                after = await gate.jobs.update(before.id, document, **options)
-        except (InvalidDocument, Refused) as error:
-            plan.refusals[index] = error
-        else:
+                plan.jobs[index] = PlannedJob(document, None, after)
+
+    await asyncio.to_thread(plan_new_jobs)  # once, because a thread switch costs as much as a job
+    for index, (document, before) in enumerate(zip(documents, stored, strict=True)):
+        if before is None:
+            continue
+        with plan.noting_refusal(index):
+            if claims[before.id] > 1 and before.name != document.get("name"):
+                raise _reused_name(document)
+            after = await gate.jobs.update(
+                before.id, document, actor=actor, request_id=f"dry:{index}", dry_run=True
+            )
             plan.jobs[index] = PlannedJob(document, before, after)
+    plan.jobs = dict(sorted(plan.jobs.items()))
     _refuse_cycle(gate.view, plan)
     return plan
 

@@ -185,18 +185,9 @@ class Jobs:
 
         def create() -> CreateJobs:
             command = self._create_command(documents, actor, request_id, shared, restores)
-            self._proposer.check(command, actor)
-            if not self._was_accepted(request_id):
-                for new in command.jobs if self._view.adoptions() else ():
-                    check_creation(self._view, new.spec, actor)
-                if not (restores or shared):  # another region has already accepted a shared job
-                    check_deleted_folders(self._view, [new.spec for new in command.jobs])
-                    self._check_will_run(command.jobs)
-                written = [(new.spec, new.enabled) for new in command.jobs]
-                self._policies.check_jobs(written)
-                self._check(written)
-                if not dry_run:
-                    self._parser.warn_about_other_jobs([new.spec for new in command.jobs])
+            self._check_creation(command, actor, request_id, is_new=not (restores or shared))
+            if not (dry_run or self._was_accepted(request_id)):
+                self._parser.warn_about_other_jobs([new.spec for new in command.jobs])
             return command
 
         if dry_run:
@@ -208,6 +199,28 @@ class Jobs:
                 await self.store_code(code, namespace, namespace, "")
         ids = await self._proposer.decide(create, actor, request_id)
         return [known_job(self._view, new) for new in ids]
+
+    def preview_new(self, document: Mapping[str, Any], *, actor: str, request_id: str) -> Job:
+        """Return the job that `create` would make, or raise the same errors. It blocks."""
+        command = self._create_command([document], actor, request_id)
+        self._check_creation(command, actor, request_id, is_new=True)
+        return self._preview(command.jobs[0], actor)
+
+    def _check_creation(
+        self, command: CreateJobs, actor: str, request_id: str, *, is_new: bool
+    ) -> None:
+        """Check new jobs against the cluster. A restored or shared job has existed before."""
+        self._proposer.check(command, actor)
+        if self._was_accepted(request_id):
+            return
+        for new in command.jobs if self._view.adoptions() else ():
+            check_creation(self._view, new.spec, actor)
+        if is_new:
+            check_deleted_folders(self._view, [new.spec for new in command.jobs])
+            self._check_will_run(command.jobs)
+        written = [(new.spec, new.enabled) for new in command.jobs]
+        self._policies.check_jobs(written)
+        self._check(written)
 
     async def update(
         self,
