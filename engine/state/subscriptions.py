@@ -41,6 +41,17 @@ class Cursor(Value, frozen=True, kw_only=True):
         return bool(self.upto) and self.start < (self.upto, END)
 
 
+class FilterRecord(Value, frozen=True, kw_only=True):
+    """What a filter has found: a match, or else so far only an event that lacks one of its fields.
+
+    Attributes:
+        missing: the error about that field, or "" once an event has matched.
+    """
+
+    expression: str
+    missing: str = ""
+
+
 class DeliveryPosition(Record, frozen=True, kw_only=True):
     """The log position up to which a subscription's events were delivered or abandoned.
 
@@ -53,6 +64,7 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
         has_new_keys: whether the events that are resent since a time get new delivery IDs.
         cursors: from log level 5, the exact progress of each range. Read it through `ranges`.
         last_abandoned: from log level 8, the latest log entry that abandoned events.
+        filter: from log level 8, what its latest filter has found.
     """
 
     entry: int
@@ -65,6 +77,11 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
     cursors: dict[str, Cursor] = {}  # noqa: RUF012  # msgspec copies an empty default
     has_new_keys: bool = False
     last_abandoned: int | UnsetType = UNSET
+    filter: FilterRecord | UnsetType = UNSET
+
+    def record_of(self, expression: str) -> FilterRecord | None:
+        """Return what a filter has found, unless that is nothing yet."""
+        return self.filter if self.filter and self.filter.expression == expression else None
 
     @property
     def has_abandoned_events(self) -> bool:

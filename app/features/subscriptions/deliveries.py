@@ -28,7 +28,15 @@ from engine.history.readable import Readable
 from engine.model.resource import CONNECTION, Resource
 from engine.raft.store import Store
 from engine.state.messages.subscriptions import DeliveryProgress, MoveSubscriptions
-from engine.state.subscriptions import ABANDONED, END, LIVE, REPLAY, Cursor, DeliveryPosition
+from engine.state.subscriptions import (
+    ABANDONED,
+    END,
+    LIVE,
+    REPLAY,
+    Cursor,
+    DeliveryPosition,
+    FilterRecord,
+)
 
 log = structlog.get_logger(__name__)
 
@@ -205,6 +213,7 @@ class SubscriptionManager:
         moved: list[DeliveryProgress] = []
         cursors: dict[str, dict[str, Cursor]] = {}
         finished: dict[Delivery, int] = {}
+        filters = self._new_filter_records()
         for key, (_, recorded) in self._subscriptions().items():
             ranges, waits_since_us, error = recorded.ranges, 0, self._errors.get(key.name, "")
             delivery = self._active[key].delivery if key in self._active else None
@@ -225,7 +234,8 @@ class SubscriptionManager:
                 key.name, key.turn, *ranges[LIVE].start, again, waits_since_us, error
             )
             has_replayed = ranges.get(REPLAY) != recorded.cursors.get(REPLAY)
-            if delivery in finished or has_replayed or _is_worth_recording(recorded, now):
+            has_news = delivery in finished or has_replayed or key.name in filters
+            if has_news or _is_worth_recording(recorded, now):
                 moved.append(now)
                 cursors[key.name] = ranges
         if not moved:
@@ -235,6 +245,7 @@ class SubscriptionManager:
             moved=tuple(moved),
             undelivered=tuple(event for delivery in finished for event in delivery.lost),
             cursors=cursors,
+            filters=filters or None,
         )
         await self._store.propose(command, actor=self._node)
         for delivery, count in finished.items():
@@ -242,6 +253,18 @@ class SubscriptionManager:
             delivery.lost.clear()
         if any(delivery.is_drained for delivery in finished):
             self._reconcile()
+
+    def _new_filter_records(self) -> dict[str, FilterRecord]:
+        """Return what the filters have found that the Raft log lacks, if all nodes can store it."""
+        if not self._store.view.rules().notes_abandoned_events:
+            return {}
+        return {
+            key.name: found
+            for key, (_, recorded) in self._subscriptions().items()
+            if key in self._active
+            and (found := self._active[key].delivery.filter_record)
+            and found != recorded.filter
+        }
 
 
 def _is_worth_recording(recorded: DeliveryPosition, now: DeliveryProgress) -> bool:

@@ -31,7 +31,7 @@ from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.subscriptions import Undelivered
-from engine.state.subscriptions import ABANDONED, LIVE, REPLAY
+from engine.state.subscriptions import ABANDONED, LIVE, REPLAY, FilterRecord
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
@@ -120,6 +120,8 @@ class Delivery:
         self._waits_until_us = 0
         self.lost: list[Undelivered] = []
         """Abandoned events that must be recorded in the Raft log together with the cursors."""
+        position = view.delivery_position(subscription.key)
+        self.filter_record = position.record_of(self._spec.filter) if position else None
         self.error = ""
         self.loop_error = ""
         """The unexpected error that ended `run`, until a restart completes a round."""
@@ -231,18 +233,19 @@ class Delivery:
             yield pending
 
     def _passes_filter(self, event: Event) -> bool:
+        if not (expression := self._spec.filter):
+            return True
         try:
             with Work(self._subscription.namespace):
-                result = not self._spec.filter or evaluate(self._spec.filter, {"event": event})
-        except MissingValue as error:
-            log.info(
-                "event lacks a field of the filter",
-                subscription=self._subscription.key,
-                error=str(error),
-            )
+                result = evaluate(expression, {"event": event})
+        except MissingValue as error:  # an event of another shape, or a misspelled name
+            if self.filter_record is None:
+                self.filter_record = FilterRecord(expression=expression, missing=str(error))
             return False
         if not isinstance(result, bool):
             raise ExpressionError("its result is not a boolean")
+        if result:
+            self.filter_record = FilterRecord(expression=expression)
         return result
 
     def _report(self, pending: PendingEvent, reason: str, error: Exception) -> None:

@@ -39,6 +39,14 @@ def subscription_alarms(view: View, now: Instant) -> Iterator[Alarm]:
                 subject,
                 namespace,
             )
+        if missing := _missing_field(view, name, progress):
+            yield Alarm(
+                AlarmCode.SUBSCRIPTION_FAILING,
+                f"the filter of the subscription {name} has matched no event, and one lacks a "
+                f"field ({missing}): correct its name and resend --since, or test it with has()",
+                subject,
+                namespace,
+            )
         if progress.has_abandoned_events:
             yield Alarm(
                 AlarmCode.EVENTS_ABANDONED,
@@ -47,6 +55,13 @@ def subscription_alarms(view: View, now: Instant) -> Iterator[Alarm]:
                 subject,
                 namespace,
             )
+
+
+def _missing_field(view: View, name: str, progress: DeliveryPosition) -> str:
+    """Return why the present filter may have a misspelled name, or "" if there is no such sign."""
+    subscription = view.resource(f"subscription/{name}")
+    record = progress.record_of(subscription.body.get("filter", "")) if subscription else None
+    return record.missing if record else ""
 
 
 class SubscriptionMetrics(Collector):

@@ -342,6 +342,23 @@ async def test_nothing_is_repeated_or_blocked_behind_a_waiting_event(
 
 
 @pytest.mark.slow
+async def test_a_filter_with_a_misspelled_field_raises_an_alarm(program, tmp_path):
+    async with scratch_api_node(tmp_path) as (api_node, client), run_manager(api_node):
+
+        def alarms():
+            return [alarm.message for alarm in subscription_alarms(api_node.store.view, 0)]
+
+        await subscribe(client, "crm", program.url, filter="event.data.totl > 100")
+        await send(client, (1, {"total": 130}))
+        await until(alarms)
+        assert "totl" in alarms()[0]
+        await edit(client, filter="event.data.total > 100")
+        await send(client, (2, {"total": 130}), (3, {}))
+        await settled(api_node, client)
+        assert (accepted(program), alarms()) == ([2], [])
+
+
+@pytest.mark.slow
 async def test_an_expression_error_abandons_the_event_until_it_is_corrected(program, tmp_path):
     async with scratch_api_node(tmp_path) as (api_node, client), run_manager(api_node):
         await subscribe(
