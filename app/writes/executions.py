@@ -16,6 +16,7 @@ from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job, needs_upstream_outputs, values_not_stored
 from app.writes.run_previews import deviation_of
 from app.writes.step_approvals import check_approver, check_mark
+from app.writes.unkept_files import why_mark_loses_files
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId, requested_execution_id
@@ -263,6 +264,8 @@ class Executions:
             self._is_done, repeat
         ):
             raise Refused("CONFLICT", f"run {execution_id} is already done")
+        if reason := why_mark_loses_files(self._view, job, execution_id):
+            raise Refused("CONFLICT", f"run {execution_id} cannot be marked as done: {reason}")
         assert repeat.repeats is not None
         command = MarkRunDone(
             job_id=job.id,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.job import JobSpec
-from engine.model.workflows.failure_handlers import undeclared_fallbacks
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.workflows.failure_handlers import recovering_conditions, undeclared_fallbacks
 from engine.model.workflows.repeats import undeclared_cleanups
-from engine.model.workflows.workflow import graph_of_target
+from engine.model.workflows.workflow import graph_of, graph_of_target
 from engine.state.view import View
 
 _CLEANUP: Final = (
@@ -19,10 +19,15 @@ _FALLBACK: Final = (
     "the step runs if {0} fails, and leads on to the work after {0}, so the run must know whether "
     "it makes up for that failure"
 )
-_FALLBACK_HINT: Final = "set recovers: true for a fallback, or recovers: false to fail the run"
+_FALLBACK_HINT: Final = (
+    "set recovers: true on the first step that does the work of a fallback, or recovers: false on "
+    "this one to fail the run"
+)
+_CONDITION: Final = "a condition does no work, so it cannot make up for a failure"
+_CONDITION_HINT: Final = "move recovers: true to the step that follows it"
 
 
-def check_failure_handlers(view: View, spec: JobSpec) -> None:
+def check_failure_handlers(view: View, spec: JobSpec, stored: Job | None) -> None:
     """Require `recovers` where a handler's branch merges again, and `undoes` with retries."""
     if not (spec.is_workflow and spec.target and view.rules().has_declared_handlers):
         return
@@ -30,6 +35,12 @@ def check_failure_handlers(view: View, spec: JobSpec) -> None:
     problems = [
         Problem(f"{nodes}.{step}.recovers", _FALLBACK.format(failed), _FALLBACK_HINT)
         for step, failed in undeclared_fallbacks(graph).items()
+    ]
+    # The upgrade has given `recovers` to every handler of a stored workflow.
+    known = recovering_conditions(graph_of(stored)) if stored and stored.spec.is_workflow else set()
+    problems += [
+        Problem(f"{nodes}.{step}.recovers", _CONDITION, _CONDITION_HINT)
+        for step in sorted(recovering_conditions(graph) - known)
     ]
     if spec.retry_policy.max_attempts > 1:
         problems += [

@@ -268,7 +268,7 @@ class Jobs:
             check_command_passwords(spec, job)
             check_visible_secrets(spec, job)
             check_step_guarantees(self._view, spec, job, {})
-            check_failure_handlers(self._view, spec)
+            check_failure_handlers(self._view, spec, job)
             check_early_readers(spec, job)
             check_secrets_in_values(spec)
         spec = resolved_follower(self._view, spec, document, job)
@@ -534,7 +534,7 @@ class Jobs:
                     check_command_passwords(spec, kept)
                     check_visible_secrets(spec, kept)
                     check_step_guarantees(self._view, spec, kept, unsaved)
-                    check_failure_handlers(self._view, spec)
+                    check_failure_handlers(self._view, spec, kept)
                     check_early_readers(spec, None)
                     check_secrets_in_values(spec)
                     identity = ReplicatedJobData(

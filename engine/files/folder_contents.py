@@ -68,7 +68,7 @@ def is_database(path: str) -> bool:
 
 
 def is_log(path: str) -> bool:
-    """Return whether a file is a program's log, which other jobs do not need.
+    """Return whether a file is a program's log.
 
     >>> is_log("logs/etl.log.2"), is_log("catalog")
     (True, False)
@@ -83,4 +83,4 @@ def is_marker(path: str) -> bool:
 
 def is_replaceable(path: str) -> bool:
     """Return whether a file is a source or a rendering, in which no data adds up."""
-    return is_log(path) or path.lower().endswith(_REPLACEABLE_SUFFIXES)
+    return path.lower().endswith(_REPLACEABLE_SUFFIXES)

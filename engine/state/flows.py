@@ -70,6 +70,7 @@ class Flow:
             retry, each with the number of its runs that failed for no other reason.
         marks: the steps that a user marked as done or skipped.
         recovered: the steps that do not run again, because a fallback has done their work.
+        accepted: as in `Checkpoint`.
         resumes: the run whose steps this run reuses, if any.
     """
 
@@ -96,6 +97,7 @@ class Flow:
     unconfirmed: str = ""
     resumes: ExecutionId = ""
     recovered: tuple[str, ...] = ()
+    accepted: tuple[str, ...] = ()
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
         """Return whether another step may read the output of the step `node`."""

@@ -6,7 +6,7 @@ in the entry that records its success, so a folder never has a part of a run.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -20,7 +20,7 @@ FAILED_RUNS_MAX: Final = 3
 """For how many of a job's latest failed runs the changes are retained, whatever their size."""
 SMALL_RUNS_MAX: Final = 40
 SMALL_RUN_BYTES: Final = 64 << 20
-"""Smaller changes are retained for more runs, so that a month's repair can reuse its steps."""
+"""Smaller changes are retained for more runs, so that a month's failures can be examined."""
 DELETED_JOB_US: Final = 30 * DAY_US
 """How long a deleted job's folder is retained, so that restoring the job brings it back."""
 
@@ -56,7 +56,6 @@ class RunFolder:
         replaced: the successful step that has replaced each file, by fingerprint.
         creators: the latest successful attempt that has created each new file, by fingerprint.
         taken: the fingerprints that other runs have committed since it began.
-        overtaken: once it has failed, its steps with a file that another run has changed too.
         builds_on_success: whether it reuses steps whose changes are already part of its base.
     """
 
@@ -66,7 +65,6 @@ class RunFolder:
     replaced: dict[int, str] = field(default_factory=dict)
     creators: dict[int, Creator] = field(default_factory=dict)
     taken: dict[int, None] = field(default_factory=dict)
-    overtaken: dict[str, None] = field(default_factory=dict)
     builds_on_success: bool = False
 
     @property
@@ -81,13 +79,6 @@ class RunFolder:
         """Return a file whose change would undo that of another run, or ""."""
         clashes = {key for key in changes.fingerprints if key in self.taken}
         return changes.name_of(changes.clearest_among(clashes)) if clashes else ""
-
-    def note_commit(self, fingerprints: Container[int]) -> None:
-        """Note the steps of this failed run that cannot be reused after another run's changes."""
-        for step in self.layers:
-            own = (layer.changes.fingerprints for layer in self.successes([step]))
-            if any(key in fingerprints for keys in own for key in keys):
-                self.overtaken[step] = None
 
     def add(self, step: str, layer: AttemptLayer) -> None:
         self.layers.setdefault(step, []).append(layer)
@@ -115,8 +106,8 @@ class RunFolder:
             rival, ordering = f"the parallel step {rivals[key]}", "order the steps"
         return (
             f"{rival} changed {changes.name_of(key)} in the working folder too; give each its own "
-            f"file, print the lines of a log instead, write it in an earlier step, {ordering}, "
-            "delete it at the step's end, or set fresh: true"
+            f"file, print the lines of a log instead, write it only in an earlier step, "
+            f"{ordering}, delete a scratch file at the step's end, or set fresh: true"
         )
 
     def successes(self, steps: Collection[str] | None = None) -> Iterator[AttemptLayer]:
@@ -163,18 +154,15 @@ class JobFolder:
     def outdated_steps(self, run: ExecutionId) -> Collection[str]:
         """Return the steps of an ended run that must not be reused.
 
-        Another run has changed their files since, so those are of another day, or lack its rows.
+        Once the folder has changed, those are all that ever write to it. Comparing the changes
+        is not enough: a step may have rewritten equal bytes, or deleted a file that was absent.
         """
         failed = self.failed.get(run)
-        if run == self.last_run:
-            return ()
-        if failed is None or (failed.builds_on_success and failed.version != self.version):
-            return [*self.writers]  # it is not known what they changed
-        return [*failed.overtaken]
+        is_current = run == self.last_run or (failed is not None and failed.version == self.version)
+        return () if is_current else [*self.writers]
 
     def retain(self, run_id: ExecutionId, run: RunFolder) -> None:
         """Keep the changes of a failed run, and drop those of old ones."""
-        run.note_commit(run.taken)
         run.replaced, run.creators, run.taken = {}, {}, {}
         self.failed.pop(run_id, None)
         self.failed[run_id] = run

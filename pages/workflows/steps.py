@@ -88,7 +88,15 @@ def step_form(console: Console, drawing: CanvasState, name: str, errors: Faults)
         if kind not in (SCRIPT, "command") and "every_worker" not in step:
             without = (*without, "every_worker")
         with _optional_fields_expander("Run options", part, {*Node.model_fields} - {*ON_CANVAS}):
-            schema_form(part, Node.model_json_schema(), choices, without=without)
+            schema_form(part, _step_schema(), choices, without=without)
+
+
+def _step_schema() -> Json:
+    """Return the schema of a step, in which `recovers` is a choice, because unset is not false."""
+    schema = Node.model_json_schema()
+    labels = {True: "Yes: the run can succeed", False: "No: the run fails"}
+    schema["properties"]["recovers"] |= {"enum": [*labels], "x-option-labels": labels}
+    return schema
 
 
 def _part(drawing: CanvasState, path: YamlPath, values: Json, errors: Faults) -> StepPart:

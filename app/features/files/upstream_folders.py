@@ -50,6 +50,8 @@ class UpstreamFolders:
                 # The job's own change to the file must succeed its own last version.
                 version = own[path].version if path in own else ""
                 entry = structs.replace(stored, upstream=lender.name, version=version)
+                if is_log(path) and path in own:  # each job continues its own
+                    continue
                 if _is_lent(path, entry) and _wins(job, path, entry, lent.get(path, own.get(path))):
                     lent[path] = entry
         if not lent:
@@ -98,9 +100,7 @@ class UpstreamFolders:
 
 
 def _is_lent(path: str, entry: Entry) -> bool:
-    """Return whether an entry is work for later jobs, unlike a log or a changed source file."""
-    if is_log(path):
-        return False
+    """Return whether an entry is work for later jobs, unlike a changed source file."""
     if not entry.code_digest:
         return True
     return entry.digest != entry.code_digest and not is_replaceable(path)
@@ -112,7 +112,7 @@ def _wins(job: Job, path: str, entry: Entry, other: Entry | None) -> bool:
         return True
     if (entry.kind, entry.digest, entry.target) == (other.kind, other.digest, other.target):
         return True
-    if is_replaceable(path) or Kind.DELETED in (entry.kind, other.kind):
+    if is_replaceable(path) or is_log(path) or Kind.DELETED in (entry.kind, other.kind):
         return entry.modified_ns > other.modified_ns
     name = other.upstream or job.name
     raise ChronosError(

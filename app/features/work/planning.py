@@ -21,6 +21,7 @@ from app.features.work.schemas import RepairRequest
 from app.features.work.selection import in_dependency_order
 from app.features.workflows.resume import ResumeOptions, ResumePlanner
 from app.writes.refused import Refused
+from app.writes.unkept_files import why_mark_loses_files
 from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
@@ -371,6 +372,9 @@ class RepairPlanner:
             return LeftOut(work, "open", f"run {work.run} {progress}")
         if work.key in self._repairs:
             return LeftOut(work, "open", f"it is part of the repair {self._repairs[work.key]}")
+        checks_files = self._request.mark_done and not self._request.force
+        if checks_files and (reason := why_mark_loses_files(self._view, job, work.run)):
+            return LeftOut(work, "needs_force", reason)
         if action.is_mark:
             return None
         for run in self._view.open_executions(job.id):
@@ -458,7 +462,7 @@ class RepairPlanner:
             return LeftOut(work, "needs_force", resume.risks[-1])
         earlier = contexts_of(self._history, [run["id"]])[run["id"]]
         if resume.outdated:
-            cause = "another run has changed the same files in the working folder"
+            cause = "another run has changed the working folder"
             item = structs.replace(item, reason=f"repeats {', '.join(resume.outdated)}: {cause}")
         return structs.replace(
             item,

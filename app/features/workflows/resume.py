@@ -225,12 +225,16 @@ class ResumePlanner:
         done = past.checkpoint(graph, sub_runs, changes.relisted)
         checkpoint = done.without(graph, repeats._replace(steps=repeats.steps.difference(standing)))
         checkpoint.marks.update(marks)
+        accepted = values.with_outdated_folder.intersection(options.reuse)
+        checkpoint = structs.replace(checkpoint, accepted=tuple(sorted(accepted)))
 
         step_risks = StepRisks(self._view, job, past, self._is_deleted)
         risks += [*sub_risks, *step_risks.of_ambiguous_ends(repeats.recovered)]
-        risks += step_risks.of_removed_steps()
+        risks += [*step_risks.of_removed_steps(), *step_risks.of_detached_fallbacks()]
         risks += step_risks.of_duplicates(repeats.duplicated - {*marks}, marked, changed)
         risks += step_risks.of_cleanups(repeats.cleaned_up)
+        unasked = {*changes.outdated} - graph.with_descendants(options.restart_from)
+        risks += step_risks.of_stored_changes(unasked)
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changed
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")

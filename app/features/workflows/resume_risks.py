@@ -57,6 +57,27 @@ class StepRisks:
                 f"or resume {self._past.id} with --from STEP to repeat or --reuse STEP to keep them"
             )
 
+    def of_stored_changes(self, outdated: Collection[str]) -> Iterator[str]:
+        """Yield a risk if steps would run again although the working folder has their changes."""
+        run, is_success = self._past.id, self._past.row["status"] == "success"
+        if outdated and (is_success or self._view.builds_on_success(self._job.id, run)):
+            yield (
+                f"the working folder has changed since, so {', '.join(sorted(outdated))} would run "
+                f"again and may add the same data twice; resume {run} with --from STEP to repeat"
+                + (", or with --reuse STEP to use the folder as it is now" if is_success else "")
+            )
+
+    def of_detached_fallbacks(self) -> Iterator[str]:
+        """Yield a risk for each fallback that has done its work and was since renamed or removed."""
+        graph, earlier, work = graph_of(self._job), self._past.graph, self._past.work
+        for failed in work.failed(earlier):
+            for fallback in filter(work.had_effect, earlier.fallbacks_of(failed)):
+                if fallback not in graph.fallbacks_of(failed):
+                    yield (
+                        f"step {fallback} has done the work of {failed}, but is no longer its "
+                        "fallback, so that work may be done again"
+                    )
+
     def of_removed_steps(self) -> Iterator[str]:
         """Yield a risk for each `at_most_once` step that may be back under another name."""
         nodes, earlier, work = graph_of(self._job).nodes, self._past.graph.nodes, self._past.work

@@ -30,7 +30,7 @@ class StepChanges:
     Attributes:
         reasons: why each of these steps starts afresh.
         relisted: the finished fan-outs whose lists have changed. They keep their entries.
-        outdated: the finished steps whose files in the working folder another run has changed.
+        outdated: the finished steps that write to a working folder which has changed since.
     """
 
     def __init__(
@@ -42,14 +42,13 @@ class StepChanges:
         steps = [name for name in self._graph.nodes if name not in exempt]
         self._done = [name for name in steps if work.outputs[name] and name not in work.marks]
         self.reasons = {name: reason for name in steps if (reason := self._change(name))}
-        # The state machine would repeat these in any case, so a user cannot accept them.
-        self.outdated = [
-            name
-            for name in values.with_outdated_folder
-            if work.outputs[name] and name not in work.marks
-        ]
+        # Reusing a step of a failed run would lose its changes, so a user cannot accept that.
+        kept = {*work.marks, *(accepted if values.has_succeeded else ())}
+        self.outdated = [name for name in values.with_outdated_folder - kept if work.outputs[name]]
         for name in self.outdated:
-            self.reasons.setdefault(name, "another run has changed its files in the working folder")
+            self.reasons.setdefault(
+                name, "it writes to the working folder, which has changed since"
+            )
         self.relisted = [
             name
             for name in filter(work.is_complete, self._done)

@@ -7,7 +7,7 @@ import heapq
 from typing import Final
 
 from engine.dispatch.commands.folder_start import FolderStart
-from engine.files.folder_contents import folders_above, is_database, is_marker
+from engine.files.folder_contents import folders_above, is_database, is_log, is_marker
 from engine.files.folder_layers import Entry, Kind, Layer
 from engine.model.runs.working_folder import FolderChanges
 
@@ -64,7 +64,9 @@ def _content_key(path: str, entry: Entry) -> int:
     Most cannot: two steps that each append the same line, start a counter or claim an item leave
     equal files too.
     """
-    return int(entry.version[:12], 16) if entry.kind is Kind.LINK or is_marker(path) else _UNIQUE
+    is_unused_log = is_log(path) and not entry.size
+    has_no_data = entry.kind is Kind.LINK or is_marker(path) or is_unused_log
+    return int(entry.version[:12], 16) if has_no_data else _UNIQUE
 
 
 def _fingerprint(path: str, version: str = "") -> int:

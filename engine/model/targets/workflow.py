@@ -81,8 +81,8 @@ class Node(Checked):
     """The earlier step or steps that this cleanup step undoes, or [] for none. A resume or retry
     repeats them if work before the cleanup must run again. Required if the workflow has retries."""
     recovers: bool | None = None
-    """Whether the step makes up for the failure that its `failure` edge leads from, so that the run
-    can still succeed. Required if its branch merges with the work after the failed step."""
+    """Whether the step makes up for the failure that leads to it, so that the run can still
+    succeed. A branch that merges with the work after the failed step requires it on one step."""
     position: Position | None = None
     """Where the editor shows the step."""
     timeout: Duration = ""
@@ -301,7 +301,9 @@ class WorkflowSteps(Options):
             raise ValueError(f"the steps form a cycle: {' -> '.join(cycle)}")
         handlers = {edge.target_node for edge in self.edges if edge.condition == "failure"}
         for name, node in self.nodes.items():
-            if node.recovers and name not in handlers:
+            if node.recovers and not (
+                name in handlers or any(_precedes(handler, name, before) for handler in handlers)
+            ):
                 raise ValueError(f"{name} has recovers: true, but no failure edge leads to it")
             for step in node.undone_steps or ():
                 if not _precedes(step, name, before):

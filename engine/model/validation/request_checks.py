@@ -96,7 +96,7 @@ def repeated_headers(spec: JobSpec) -> Iterator[Problem]:
 def mistaken_credentials(webhook: Webhook, stored: Webhook | None) -> Iterator[Problem]:
     """Yield a problem for each new credential that has `***` or a mistyped reference in it.
 
-    It would be shown as `***` like a real one, so nobody could see the mistake afterward.
+    It would be shown as `***` like a real one, so the user could not see the mistake afterward.
     """
     known = _credentials(stored) if stored else []
     for field, text in _credentials(webhook):

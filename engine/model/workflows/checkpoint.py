@@ -48,6 +48,8 @@ class Checkpoint(Value, frozen=True, kw_only=True):
         sub_runs: the checkpoints of sub-workflow runs that did not succeed, by step and entry key.
         marks: the steps that a user marked as done or skipped. Only those in `steps` are reused.
         recovered: the failed steps whose work a fallback has done.
+        accepted: the steps of a successful run that a user reuses, although the working folder has
+            changed since.
     """
 
     run: ExecutionId
@@ -58,6 +60,7 @@ class Checkpoint(Value, frozen=True, kw_only=True):
     sub_runs: dict[str, dict[str, Checkpoint]] = field(default_factory=dict)
     marks: dict[str, StepMark] = field(default_factory=dict)
     recovered: tuple[str, ...] = ()
+    accepted: tuple[str, ...] = ()
 
     def without(self, graph: Graph, repeats: Repeats) -> Checkpoint:
         """Return the work that a run of `graph` reuses if it repeats the given steps."""

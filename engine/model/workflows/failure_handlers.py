@@ -25,10 +25,17 @@ def undeclared_fallbacks(graph: Graph) -> dict[str, str]:
     undeclared = {}
     for failed in graph.nodes:
         for handler in graph.handlers_of(failed):
-            if graph.nodes[handler].recovers is not None:
+            if graph.nodes[handler].recovers is not None or graph.fallbacks_from(handler):
                 continue
             usual_work = {*filter(is_work, reachable(needing_success(failed), needing_success))}
             # A handler that also follows a success only reports the result, whatever it is.
             if handler not in usual_work and usual_work & graph.following([handler]):
                 undeclared[handler] = failed
     return undeclared
+
+
+def recovering_conditions(graph: Graph) -> set[str]:
+    """Return the conditions with `recovers`, which would count even if no step followed them."""
+    return {
+        name for name, node in graph.nodes.items() if node.recovers and node.type == "condition"
+    }

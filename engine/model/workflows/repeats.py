@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from graphlib import TopologicalSorter
@@ -55,57 +56,10 @@ def steps_to_repeat(
         not_cleaned_up: the steps that no cleanup step has undone, unless it names them.
     """
     begun = {*effective, *partial}
-
-    def repeats_if(recovered: set[str]) -> Repeats:
-        return _repeats(
-            graph,
-            failed={*failed} - recovered,
-            finished={*effective, *marked}.difference(failed) | recovered,
-            begun=begun,
-            requested=requested,
-            changed=changed,
-            marked=marked,
-            outdated=outdated,
-            not_cleaned_up=not_cleaned_up,
-        )
-
-    recovered, duplicated = _recovered_steps(graph, failed, begun.union(marked)), set[str]()
-    while True:  # a step gets another try if its fallback's result is discarded
-        repeats = repeats_if(recovered)
-        duplicated |= repeats.duplicated
-        kept = {
-            name
-            for name in recovered
-            if repeats.steps.isdisjoint([name, *graph.fallbacks_of(name)])
-        }
-        if kept == recovered:
-            return repeats._replace(duplicated=duplicated, recovered=tuple(sorted(kept)))
-        recovered = kept
-
-
-def _recovered_steps(graph: Graph, failed: Collection[str], begun: set[str]) -> set[str]:
-    """Return the failed steps whose fallback has done some work, itself or by its own fallback."""
-
-    def replaced_by(name: str) -> list[str]:
-        edges = graph.before.get(name, ()) if graph.nodes[name].recovers else ()
-        return [edge.node for edge in edges if edge.when == "failure" and edge.node in failed]
-
-    replaced = [step for name in begun & graph.nodes.keys() for step in replaced_by(name)]
-    return {*reachable(replaced, replaced_by)}
-
-
-def _repeats(
-    graph: Graph,
-    *,
-    failed: set[str],
-    finished: set[str],
-    begun: set[str],
-    requested: Collection[str],
-    changed: Collection[str],
-    marked: Collection[str],
-    outdated: Collection[str],
-    not_cleaned_up: Collection[str],
-) -> Repeats:
+    recovered = _recovered_steps(graph, failed, begun.union(marked) - _undone_steps(graph, begun))
+    recovered -= graph.with_descendants(requested)
+    finished = {*effective, *marked}.difference(failed) | recovered
+    failed = {*failed} - recovered
     unblocked = {
         edge.node for name in marked for edge in graph.after.get(name, ()) if edge.when != "failure"
     }
@@ -125,7 +79,25 @@ def _repeats(
         repeated |= graph.with_descendants([*setups, *presumed]).difference(marked) | setups
     duplicated = (repeated & begun) - expected - undone
     stale = graph.following([*failed, *marked]).difference(marked)
-    return Repeats(repeated | computed_steps(graph, stale), duplicated, cleaned_up)
+    return Repeats(
+        repeated | computed_steps(graph, stale), duplicated, cleaned_up, tuple(sorted(recovered))
+    )
+
+
+def _undone_steps(graph: Graph, begun: set[str]) -> set[str]:
+    """Return the steps that a compensation or a cleanup step has undone."""
+    nodes = [graph.nodes[name] for name in begun & graph.nodes.keys()]
+    return {step for node in nodes for step in (node.compensates, *(node.undone_steps or ()))}
+
+
+def _recovered_steps(graph: Graph, failed: Collection[str], effective: set[str]) -> set[str]:
+    """Return the failed steps whose fallback has had an effect, itself or by its own fallback."""
+    replaced_by = defaultdict[str, list[str]](list)
+    for name in failed:
+        for fallback in graph.fallbacks_of(name):
+            replaced_by[fallback].append(name)
+    replaced = [name for fallback in effective for name in replaced_by[fallback]]
+    return {*reachable(replaced, replaced_by.__getitem__)}
 
 
 def computed_steps(graph: Graph, steps: Iterable[str]) -> set[str]:

@@ -166,8 +166,21 @@ class Graph:
         return [edge.node for edge in self.after.get(node, ()) if edge.when == "failure"]
 
     def fallbacks_of(self, node: str) -> list[str]:
-        """Return the handlers that make up for the failure of a step."""
-        return [name for name in self.handlers_of(node) if self.nodes[name].recovers]
+        """Return the steps that make up for the failure of a step."""
+        return [step for name in self.handlers_of(node) for step in self.fallbacks_from(name)]
+
+    def fallbacks_from(self, handler: str) -> list[str]:
+        """Return the first steps with `recovers` on the branch that begins with a handler."""
+
+        def next_steps(step: str) -> list[str]:
+            edges = () if self.nodes[step].recovers else self.after.get(step, ())
+            # A step with a `failure` edge of its own makes up for that failure.
+            return [edge.node for edge in edges if not self._is_handler(edge.node)]
+
+        return [name for name in reachable([handler], next_steps) if self.nodes[name].recovers]
+
+    def _is_handler(self, node: str) -> bool:
+        return any(edge.when == "failure" for edge in self.before.get(node, ()))
 
     def with_descendants(self, nodes: Iterable[str]) -> set[str]:
         """Return the given steps and all steps downstream of them."""

@@ -91,7 +91,7 @@ def prepared(state: State, event: FlowPrepared) -> None:
         return
     flow.scheduled_us = checkpoint.scheduled_us
     if state.rules.keeps_working_folders:
-        flow.resumes = checkpoint.run
+        flow.resumes, flow.accepted = checkpoint.run, checkpoint.accepted
     flow.marks = {name: mark for name, mark in checkpoint.marks.items() if name in checkpoint.steps}
     flow.known_entries, flow.recovered = dict(checkpoint.entries), checkpoint.recovered
     flow.sub_runs = {name: dict(runs) for name, runs in checkpoint.sub_runs.items()}

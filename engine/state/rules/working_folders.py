@@ -125,9 +125,6 @@ def _commit(state: State, job_id: JobId, run_id: ExecutionId, run: RunFolder) ->
         if other != run_id:
             for each in changes:
                 folder.open_run(other).note_overlap(each)
-    fingerprints = {key for each in changes for key in each.fingerprints}
-    for failed in folder.failed.values():
-        failed.note_commit(fingerprints)
     folder.commits = (*folder.commits, tuple(each.layer for each in changes))
     folder.version += 1
     folder.last_run = run_id
@@ -136,17 +133,19 @@ def _commit(state: State, job_id: JobId, run_id: ExecutionId, run: RunFolder) ->
 def continue_folder(state: State, execution: Execution, workflow: Job, flow: Flow) -> None:
     """Give a retried or resumed workflow run the changes of the steps that it reuses.
 
-    A step whose files another run has changed since runs again instead.
+    If another run has changed the folder since, the steps that write to it run again instead.
     """
     folder = state.folders[workflow.id]
     earlier = execution.id if execution.attempt > 1 else flow.resumes
     reused = {*flow.known, *flow.known_entries, *flow.items}.difference(flow.marks)
-    outdated = reused.intersection(folder.outdated_steps(earlier))
+    accepted = flow.accepted if execution.attempt == 1 else ()
+    outdated = reused.intersection(folder.outdated_steps(earlier)).difference(accepted)
     repeated = graph_of(workflow).with_descendants(outdated) & reused
     _repeat(flow, workflow, repeated)
     reused -= repeated
     failed = folder.failed.get(earlier)
-    if reused and (earlier == folder.last_run or (failed and failed.builds_on_success)):
+    is_success = earlier == folder.last_run or bool(accepted)
+    if reused and (is_success or (failed and failed.builds_on_success)):
         folder.open_run(execution.id).builds_on_success = True
     if failed is None:
         return

@@ -73,6 +73,24 @@ class WorkingFolderView(BaseView):
             folder = self._state.folders.get(job_id)
             return folder.outdated_steps(run_id) if folder else ()
 
+    def builds_on_success(self, job_id: JobId, run_id: ExecutionId) -> bool:
+        """Return whether a failed run has reused steps whose changes the folder already has."""
+        with self._lock:
+            folder = self._state.folders.get(job_id)
+            return bool(folder and (run := folder.failed.get(run_id)) and run.builds_on_success)
+
+    def steps_with_unkept_files(self, job_id: JobId, run_id: ExecutionId) -> list[str]:
+        """Return the successful steps of a failed run whose changes only a resume would keep."""
+        with self._lock:
+            folder = self._state.folders.get(job_id)
+            if folder is None or (run := folder.failed.get(run_id)) is None:
+                return []
+            return [
+                step
+                for step in run.layers
+                if step and any(layer.changes.fingerprints for layer in run.successes([step]))
+            ]
+
     def retained_layers(self) -> dict[JobId, set[str]]:
         """Return the hashes of the layers that each job's working folder needs."""
         with self._lock:

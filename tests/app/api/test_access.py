@@ -46,7 +46,8 @@ UNFILTERED_MEMBERS = frozenset(
         *("awaits_migration", "is_migrated", "can_take_over", "wait_limit_us"),
         # These give only hashes and step names, of a job that the caller has looked up.
         *("has_working_folders", "folder_commits", "commits_for", "failed_run_commits"),
-        *("steps_with_outdated_folder", "retained_layers"),
+        *("steps_with_outdated_folder", "steps_with_unkept_files", "retained_layers"),
+        "builds_on_success",
         # `opened` decrypts a job that the caller already has. Only a node's own tasks use the rest.
         *("opened", "has_unsealed_jobs", "live_versions", "job_ciphertexts"),
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),

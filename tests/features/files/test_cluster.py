@@ -203,19 +203,19 @@ def test_a_dependent_knows_when_a_day_s_files_are_absent(project):
 
 def test_files_of_another_namespace_are_not_left_out_silently(project):
     write = 'echo 1 > "$CHRONOS_FILES/salaries"'
-    project.apply(job("mover", write))
-    project.succeed("mover")
-    project.ctl("job", "set", "mover", "namespace=hr")
-    project.apply(job("after-move", SHOW_UPSTREAM, dependencies=["hr/mover"], schedule=None))
+    project.apply(job("payer", write))
+    project.succeed("payer")
+    project.ctl("job", "set", "payer", "namespace=hr")
+    project.apply(job("after-move", SHOW_UPSTREAM, dependencies=["hr/payer"], schedule=None))
     error = project.run("after-move")["error"]
     assert ("before its job moved" in error, "salaries" in error) == (True, False)
 
     mixed = workflow("mixed", "pay>show", pay="", show=SHOW_UPSTREAM + " || true")
-    mixed["nodes"]["pay"] = {"type": "job", "config": {"job": "hr/mover"}}
+    mixed["nodes"]["pay"] = {"type": "job", "config": {"job": "hr/payer"}}
     project.write({"main.sh": ""})
     project.apply(mixed)
     assert "pay/* is not available, because its job is in another" in project.run("mixed")["error"]
-    project.apply(mixed | {"dependencies": ["hr/mover"]})
+    project.apply(mixed | {"dependencies": ["hr/payer"]})
     project.succeed("mixed")
 
 
@@ -237,14 +237,14 @@ def test_a_canary_tries_new_code(project):
 
 def test_a_dependent_does_not_start_without_an_upstream_file(project):
     project.apply(
-        job("source", 'echo gone > "$CHRONOS_FILES/data"'),
-        job("reader", SHOW_UPSTREAM, dependencies=["source"]),
+        job("maker", 'echo gone > "$CHRONOS_FILES/data"'),
+        job("taker", SHOW_UPSTREAM, dependencies=["maker"]),
     )
-    project.succeed("source")
-    assert project.succeed("reader")["response"] == "./source/data:gone\n"
+    project.succeed("maker")
+    assert project.succeed("taker")["response"] == "./maker/data:gone\n"
     shutil.rmtree(project.node.data_dir / "run-files")
-    assert "the upstream file source/data is missing" in project.run("reader")["error"]
-    assert "was lost" in project.try_ctl("run", "files", "source", "data").stderr
+    assert "the upstream file maker/data is missing" in project.run("taker")["error"]
+    assert "was lost" in project.try_ctl("run", "files", "maker", "data").stderr
 
 
 def test_a_repair_reuses_a_step_and_its_files_only_while_the_code_is_the_same(project, tmp_path):

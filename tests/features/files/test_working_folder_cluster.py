@@ -169,13 +169,13 @@ def test_overlapping_runs_do_not_undo_each_other(project, tmp_path):
 
 
 def test_parallel_steps_keep_their_own_files_and_may_not_change_the_same_one(project):
-    shared = "touch _SUCCESS; echo same > uv.lock; mkdir -p out; echo 1 > out/$RANDOM$$"
+    shared = "touch _SUCCESS app.log; echo same > uv.lock; mkdir -p out; echo 1 > out/$RANDOM$$"
     steps = {"a": f"touch a; {shared}", "b": f"touch b; {shared}", "end": "ls > seen"}
     project.apply(workflow("apart-steps", "a>end", "b>end", **steps))
     for _ in range(2):
         project.succeed("apart-steps")
     seen = stored(project, "apart-steps", "seen").split()
-    assert sorted(seen) == ["README", "_SUCCESS", "a", "b", "out", "seen", "uv.lock"]
+    assert sorted(seen) == ["README", "_SUCCESS", "a", "app.log", "b", "out", "seen", "uv.lock"]
 
     project.apply(workflow("new", a="echo 1 >> sent", b="echo 1 >> sent"))
     assert re.search("the parallel step [ab] changed sent", project.run("new")["error"])
@@ -250,22 +250,56 @@ def test_a_repair_repeats_a_step_whose_files_another_day_has_replaced(project, t
     assert stored(project, "repeated", "all").split() == [day(2), day(3)]
 
 
-def test_a_repair_reuses_a_step_whose_files_are_its_own(project, tmp_path):
-    load = f"echo $CHRONOS_DATE | tee -a $CHRONOS_DATE.csv >> {tmp_path}/loaded"
-    report = f"! [ -e {tmp_path}/fail ] && cat $CHRONOS_DATE.csv"
-    document = workflow("dated", "load>a", "load>b", load=load, a=report, b=report)
+def nights(project, tmp_path, name, first, second, failing):
+    """Run two steps for three nights. The second fails on the night that was `failing` days ago."""
+    fail = tmp_path / "fail"
+    document = workflow(
+        name, "first>second", first=first, second=f"[ -e {fail} ] && exit 1; {second}"
+    )
     project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
-    for ago in (9, 8):
-        project.repair("dated", "--date", day(ago))
-    (tmp_path / "fail").touch()
-    for ago in range(7, 2, -1):
-        project.try_ctl("job", "run", "dated", "--date", day(ago), "--wait", "1m")
-    (tmp_path / "fail").unlink()
-    project.repair("dated", "--date", day(2))
-    project.ctl("repair", "dated", "--since", "8d", "--yes", "--wait")
-    days = [day(ago) for ago in range(9, 1, -1)]
-    assert (tmp_path / "loaded").read_text().split() == days
-    assert [stored(project, "dated", f"{each}.csv").strip() for each in days] == days
+    runs = {}
+    for ago in (4, 3, 2):
+        if ago == failing:
+            fail.touch()
+        project.try_ctl("job", "run", name, "--date", day(ago), "--wait", "1m")
+        runs[ago] = project.latest(name)["id"]
+        fail.unlink(missing_ok=True)
+    return runs
+
+
+def test_a_repair_repeats_a_step_that_had_left_its_file_unchanged(project, tmp_path):
+    extract = f"if [ $CHRONOS_DATE = {day(2)} ]; then echo order; fi > batch.csv"
+    nights(project, tmp_path, "batches", extract, "cat batch.csv >> ledger.csv", failing=3)
+    project.repair("batches", "--since", "5d")
+    assert stored(project, "batches", "ledger.csv") == "order\n"
+
+
+def test_a_repair_reuses_a_step_that_never_writes_to_the_folder(project, tmp_path):
+    send = f"echo $CHRONOS_DATE >> {tmp_path}/sent"
+    nights(project, tmp_path, "sending", send, "echo x >> n", failing=3)
+    project.repair("sending", "--since", "5d")
+    assert (tmp_path / "sent").read_text().split() == [day(4), day(3), day(2)]
+
+
+def test_a_later_step_of_an_earlier_success_is_repeated_without_its_rows(project, tmp_path):
+    runs = nights(
+        project, tmp_path, "again-late", "echo x >> rows", "wc -l < rows > count", failing=0
+    )
+    resume = ("workflow", "resume", "again-late", runs[4], "--from", "second")
+    assert "may add the same data twice" in project.try_ctl(*resume).output
+    project.ctl(*resume, "--reuse", "first")
+    assert ended(project.node, project.latest("again-late")["id"])["status"] == "success"
+    assert stored(project, "again-late", "rows") == "x\n" * 3
+
+
+def test_a_mark_does_not_discard_the_rows_of_a_failed_run(project, tmp_path):
+    runs = nights(project, tmp_path, "marked", "echo x >> rows", "true", failing=2)
+    refused = project.try_ctl("run", "mark-done", runs[2], "--note", "by hand")
+    assert (refused.exit_code != 0, "workflow mark-done" in refused.output) == (True, True)
+    marking = ("repair", "marked", "--date", day(2), "--mark-done", "--note", "by hand", "--yes")
+    assert "workflow mark-done" in project.try_ctl(*marking).output
+    project.ctl("workflow", "mark-done", "marked", runs[2], "second", "--note", "by hand")
+    wait_for(lambda: stored(project, "marked", "rows") == "x\n" * 3)
 
 
 def test_a_repair_repeats_a_step_that_has_read_a_log_which_has_grown_since(project, tmp_path):
@@ -379,8 +413,21 @@ def test_jobs_of_one_project_may_write_the_same_log_and_page(project):
     for _ in range(2):
         project.succeed("earlier")
         found = project.succeed("later")["response"]
-    assert found == "earlier\nlater\nlater\n"
+    assert found.split() == ["earlier", "earlier", "later", "later"]
     assert stored(project, "later", "page.html") == "later\n"
+
+
+def test_a_dependent_reads_a_downloaded_log_but_may_not_edit_it(project):
+    follower = {"code": ".", "dependencies": ["download"]}
+    project.apply(
+        job("download", "echo line >> access.log", code="."),
+        job("counting", "cat access*.log | wc -l", **follower),
+        job("editing", "sed -i s/line/edited/ access.log", **follower),
+    )
+    for lines in (1, 2):
+        project.succeed("download")
+        assert int(project.succeed("counting")["response"]) == lines
+    assert "belongs to the job download" in project.run("editing")["error"]
 
 
 def test_a_dependent_does_not_choose_between_two_upstream_files_of_one_name(project):

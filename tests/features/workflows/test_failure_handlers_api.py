@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.kit.features.workflows import Workflows, call, response_data
+from tests.kit.features.workflows import PATH, Workflows, call, response_data
 
 NOTIFIED = "charge -> copy, copy -> pub, copy -> notify: failure"
 MIRRORED = "copy -> mirror: failure, copy -> load, mirror -> load"
@@ -192,3 +192,46 @@ async def test_a_sub_workflow_keeps_the_work_of_its_fallback(workflows):
     await workflows.create({"inner": {"type": "sub_workflow", "config": {"workflow": "a"}}})
     run = await workflows.resume(await workflows.start(broken=["copy", "load"]))
     assert (run["status"], workflows.called) == ("success", ["load"])
+
+
+async def test_a_failure_stands_while_an_earlier_step_is_repeated(workflows):
+    edges = f"lock -> copy, {MIRRORED}, load -> unlock: complete"
+    await create(workflows, edges, mirror=FALLBACK, unlock={"undoes": "lock"})
+    await workflows.resume(await workflows.start(broken=["copy", "load"]))
+    assert workflows.called == ["lock", "mirror", "load", "unlock"]
+
+
+async def test_a_resume_after_the_renaming_of_a_fallback_needs_consent(workflows, client):
+    await create(workflows, MIRRORED, mirror=FALLBACK)
+    run = await workflows.start(broken=["copy", "load"])
+    edges = MIRRORED.replace("mirror", "tape")
+    renamed = {
+        "name": "nightly",
+        "nodes": nodes_of(edges, tape=FALLBACK),
+        "edges": edges.split(", "),
+    }
+    await response_data(client.put(PATH, json=renamed))
+    assert "mirror has done the work of copy" in await workflows.rejection(run)
+
+
+CHECKED = "copy -> ok: failure, ok -> mirror: true, copy -> load, mirror -> load"
+
+
+@pytest.mark.parametrize(
+    ("expression", "called", "status"),
+    [("true", "copy mirror load", "success"), ("false", "copy", "failed")],
+)
+async def test_a_fallback_behind_a_condition_counts_only_if_it_runs(
+    workflows, expression, called, status
+):
+    condition = {"type": "condition", "config": {"expression": expression}}
+    await create(workflows, CHECKED, ok=condition, mirror=RECOVERS)
+    run = await workflows.start(broken=["copy"])
+    assert (workflows.called, run["status"]) == (called.split(), status)
+
+
+async def test_a_condition_cannot_recover(client):
+    nodes = nodes_of(CHECKED, ok=NEVER | RECOVERS)
+    document = {"name": "nightly", "nodes": nodes, "edges": CHECKED.split(", ")}
+    response = await client.post("/api/v1/workflows", json=document)
+    assert (response.status_code, "a condition does no work" in response.text) == (400, True)

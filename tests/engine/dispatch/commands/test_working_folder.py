@@ -146,7 +146,7 @@ async def test_a_file_beside_the_folder_fails_the_run(machine):
     assert await machine.output("ls .. | wc -l") == "1"
 
 
-@pytest.mark.parametrize("name", ["history.csv", "state.yaml", "notes.md"])
+@pytest.mark.parametrize("name", ["history.csv", "state.yaml", "notes.md", "sent.log"])
 async def test_new_code_never_replaces_data(machine, name):
     await machine.output(f"echo rows > {name}")
     machine.deploy({name: "from a laptop"})
