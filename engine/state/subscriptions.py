@@ -41,15 +41,11 @@ class Cursor(Value, frozen=True, kw_only=True):
         return bool(self.upto) and self.start < (self.upto, END)
 
 
-class FilterRecord(Value, frozen=True, kw_only=True):
-    """What a filter has found: a match, or else so far only an event that lacks one of its fields.
+class MissingField(Value, frozen=True, kw_only=True):
+    """A filter that has read a field which an event lacks, and the error about that."""
 
-    Attributes:
-        missing: the error about that field, or "" once an event has matched.
-    """
-
-    expression: str
-    missing: str = ""
+    filter: str
+    error: str
 
 
 class DeliveryPosition(Record, frozen=True, kw_only=True):
@@ -64,7 +60,7 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
         has_new_keys: whether the events that are resent since a time get new delivery IDs.
         cursors: from log level 5, the exact progress of each range. Read it through `ranges`.
         last_abandoned: from log level 8, the latest log entry that abandoned events.
-        filter: from log level 8, what its latest filter has found.
+        missing: from log level 8, the latest filter for which an event has lacked a field.
     """
 
     entry: int
@@ -77,11 +73,11 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
     cursors: dict[str, Cursor] = {}  # noqa: RUF012  # msgspec copies an empty default
     has_new_keys: bool = False
     last_abandoned: int | UnsetType = UNSET
-    filter: FilterRecord | UnsetType = UNSET
+    missing: MissingField | UnsetType = UNSET
 
-    def record_of(self, expression: str) -> FilterRecord | None:
-        """Return what a filter has found, unless that is nothing yet."""
-        return self.filter if self.filter and self.filter.expression == expression else None
+    def missing_field(self, present_filter: str) -> str:
+        """Return the error about a field of the present filter that an event has lacked, or ""."""
+        return self.missing.error if self.missing and self.missing.filter == present_filter else ""
 
     @property
     def has_abandoned_events(self) -> bool:

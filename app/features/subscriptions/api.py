@@ -76,6 +76,9 @@ def _status_document(services: Services, subscription: Resource) -> Subscription
     ):
         loss = f"history retention may have deleted waiting events from before {rfc3339(kept_us)}"
         error = f"{error}; {loss}" if error else loss
+    if progress and (missing := progress.missing_field(subscription.body.get("filter", ""))):
+        remedy = "correct the name and resend with --since, or test it with has()"
+        error = error or f"events were left out, because they lack a field: {missing}; {remedy}"
     return {
         "subscription": f"{subscription.namespace}/{subscription.name}",
         "state": state,

@@ -35,7 +35,7 @@ from engine.state.subscriptions import (
     REPLAY,
     Cursor,
     DeliveryPosition,
-    FilterRecord,
+    MissingField,
 )
 
 log = structlog.get_logger(__name__)
@@ -213,7 +213,7 @@ class SubscriptionManager:
         moved: list[DeliveryProgress] = []
         cursors: dict[str, dict[str, Cursor]] = {}
         finished: dict[Delivery, int] = {}
-        filters = self._new_filter_records()
+        missing = self._newly_missing_fields()
         for key, (_, recorded) in self._subscriptions().items():
             ranges, waits_since_us, error = recorded.ranges, 0, self._errors.get(key.name, "")
             delivery = self._active[key].delivery if key in self._active else None
@@ -234,7 +234,7 @@ class SubscriptionManager:
                 key.name, key.turn, *ranges[LIVE].start, again, waits_since_us, error
             )
             has_replayed = ranges.get(REPLAY) != recorded.cursors.get(REPLAY)
-            has_news = delivery in finished or has_replayed or key.name in filters
+            has_news = delivery in finished or has_replayed or key.name in missing
             if has_news or _is_worth_recording(recorded, now):
                 moved.append(now)
                 cursors[key.name] = ranges
@@ -245,7 +245,7 @@ class SubscriptionManager:
             moved=tuple(moved),
             undelivered=tuple(event for delivery in finished for event in delivery.lost),
             cursors=cursors,
-            filters=filters or None,
+            missing=missing or None,
         )
         await self._store.propose(command, actor=self._node)
         for delivery, count in finished.items():
@@ -254,16 +254,16 @@ class SubscriptionManager:
         if any(delivery.is_drained for delivery in finished):
             self._reconcile()
 
-    def _new_filter_records(self) -> dict[str, FilterRecord]:
-        """Return what the filters have found that the Raft log lacks, if all nodes can store it."""
+    def _newly_missing_fields(self) -> dict[str, MissingField]:
+        """Return the fields that events have lacked, unless they are recorded or cannot be yet."""
         if not self._store.view.rules().notes_abandoned_events:
             return {}
         return {
             key.name: found
             for key, (_, recorded) in self._subscriptions().items()
             if key in self._active
-            and (found := self._active[key].delivery.filter_record)
-            and found != recorded.filter
+            and (found := self._active[key].delivery.missing)
+            and found != recorded.missing
         }
 
 

@@ -31,7 +31,7 @@ from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.subscriptions import Undelivered
-from engine.state.subscriptions import ABANDONED, LIVE, REPLAY, FilterRecord
+from engine.state.subscriptions import ABANDONED, LIVE, REPLAY, MissingField
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
@@ -120,8 +120,8 @@ class Delivery:
         self._waits_until_us = 0
         self.lost: list[Undelivered] = []
         """Abandoned events that must be recorded in the Raft log together with the cursors."""
-        position = view.delivery_position(subscription.key)
-        self.filter_record = position.record_of(self._spec.filter) if position else None
+        self.missing: MissingField | None = None
+        """Set by the first event that lacks a field of the filter."""
         self.error = ""
         self.loop_error = ""
         """The unexpected error that ended `run`, until a restart completes a round."""
@@ -239,13 +239,10 @@ class Delivery:
             with Work(self._subscription.namespace):
                 result = evaluate(expression, {"event": event})
         except MissingValue as error:  # an event of another shape, or a misspelled name
-            if self.filter_record is None:
-                self.filter_record = FilterRecord(expression=expression, missing=str(error))
+            self.missing = self.missing or MissingField(filter=expression, error=str(error))
             return False
         if not isinstance(result, bool):
             raise ExpressionError("its result is not a boolean")
-        if result:
-            self.filter_record = FilterRecord(expression=expression)
         return result
 
     def _report(self, pending: PendingEvent, reason: str, error: Exception) -> None:

@@ -39,11 +39,12 @@ def subscription_alarms(view: View, now: Instant) -> Iterator[Alarm]:
                 subject,
                 namespace,
             )
-        if missing := _missing_field(view, name, progress):
+        subscription = view.resource(f"subscription/{name}")
+        if subscription and progress.missing_field(subscription.body.get("filter", "")):
             yield Alarm(
                 AlarmCode.SUBSCRIPTION_FAILING,
-                f"the filter of the subscription {name} has matched no event, and one lacks a "
-                f"field ({missing}): correct its name and resend --since, or test it with has()",
+                f"the subscription {name} reads a field that an event lacks, without testing it "
+                f"with has(); chronosctl event subscription status {name} names it",
                 subject,
                 namespace,
             )
@@ -55,13 +56,6 @@ def subscription_alarms(view: View, now: Instant) -> Iterator[Alarm]:
                 subject,
                 namespace,
             )
-
-
-def _missing_field(view: View, name: str, progress: DeliveryPosition) -> str:
-    """Return why the present filter may have a misspelled name, or "" if there is no such sign."""
-    subscription = view.resource(f"subscription/{name}")
-    record = progress.record_of(subscription.body.get("filter", "")) if subscription else None
-    return record.missing if record else ""
 
 
 class SubscriptionMetrics(Collector):

@@ -8,7 +8,7 @@ from typing import Final
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
-from engine.history.queries.events import event_problems, has_accepted_event
+from engine.history.queries.events import event_problems
 from engine.history.readable import Readable
 from engine.model.resource import Resource
 from engine.state.messages.events import EventProblem
@@ -30,9 +30,8 @@ def lost_event_alarms(
         )
         if error_us > edited_us:
             text = "could not process an event"
-        # Events of several shapes may share a type, so one match shows that the names are right.
-        elif missing_us > edited_us and not has_accepted_event(history, namespace, name, edited_us):
-            text = "has matched no event, and reads a field that an event lacks"
+        elif missing_us > edited_us:  # the name may be misspelled, even if other events match
+            text = "reads a field that an event lacks, without testing it with has()"
         else:
             continue
         # The reason may quote the event, which not every reader of alarms may see.

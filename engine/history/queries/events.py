@@ -104,12 +104,6 @@ def event_problems(history: Readable, since_us: Instant) -> dict[tuple[str, str,
     return {(namespace, trigger, problem): at_us for namespace, trigger, problem, at_us in rows}
 
 
-def has_accepted_event(history: Readable, namespace: str, trigger: str, since_us: Instant) -> bool:
-    """Return whether a trigger has accepted any event since a time."""
-    parameters = {"namespace": namespace, "trigger": trigger, "since": since_us}
-    return bool(fetch_all(history, sql("first_accepted_event"), parameters))
-
-
 def event_log(
     history: Readable, triggers: Collection[str], most: int
 ) -> list[tuple[str, TriggerEventRecord]]:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from engine.core.ids import Instant
 from engine.guard.need import Need, StateLookup
 from engine.state.messages import Command, Event
-from engine.state.subscriptions import Cursor, DeliveryPosition, FilterRecord
+from engine.state.subscriptions import Cursor, DeliveryPosition, MissingField
 
 
 class PublishedEvent(NamedTuple):
@@ -64,8 +64,8 @@ class MoveSubscriptions(Command, frozen=True, kw_only=True):
     undelivered: tuple[Undelivered, ...] = ()
     cursors: dict[str, dict[str, Cursor]] | None = None
     """The cursors of the subscriptions in `moved`, by subscription and range."""
-    filters: dict[str, FilterRecord] | None = None
-    """What their filters have found, for those where it has changed."""
+    missing: dict[str, MissingField] | None = None
+    """The fields of their filters that events have newly lacked, by subscription."""
 
 
 class ResendEvents(Command, frozen=True, kw_only=True):

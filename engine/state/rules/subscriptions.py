@@ -91,8 +91,8 @@ def move(state: State, command: MoveSubscriptions, context: Context) -> Decision
         has_abandoned = any(event.subscription == progress.subscription for event in lost)
         if has_abandoned and context.rules.notes_abandoned_events:
             now = structs.replace(now, last_abandoned=context.index)
-        if found := (command.filters or {}).get(progress.subscription):
-            now = structs.replace(now, filter=found)
+        if missing := (command.missing or {}).get(progress.subscription):
+            now = structs.replace(now, missing=missing)
         yield SubscriptionMoved(subscription=progress.subscription, delivered=now)
     return Accepted(value=len(current))
 

@@ -351,8 +351,9 @@ async def test_a_filter_with_a_misspelled_field_raises_an_alarm(program, tmp_pat
         await subscribe(client, "crm", program.url, filter="event.data.totl > 100")
         await send(client, (1, {"total": 130}))
         await until(alarms)
-        assert "totl" in alarms()[0]
-        await edit(client, filter="event.data.total > 100")
+        assert "reads a field that an event lacks" in alarms()[0]
+        await status(client, "crm", lambda data: "totl" in data["error"])
+        await edit(client, filter="has(event.data.total) && event.data.total > 100")
         await send(client, (2, {"total": 130}), (3, {}))
         await settled(api_node, client)
         assert (accepted(program), alarms()) == ([2], [])
@@ -369,7 +370,7 @@ async def test_an_expression_error_abandons_the_event_until_it_is_corrected(prog
         assert errors.pop("1") == "the key cannot be evaluated: event.data has no shop"
         assert errors.pop("2").startswith("the filter cannot be evaluated")
         assert not errors
-        (alarm,) = subscription_alarms(api_node.store.view, 0)
+        _, alarm = subscription_alarms(api_node.store.view, 0)
         assert "default/crm has abandoned events" in alarm.message
         await edit(client, key="'same'", filter="int(event.data.total) > 100")
         await resend(client)

@@ -280,7 +280,7 @@ def alarms_of(api_node):
     ("data", "fields", "message"),
     [
         ({"total": 1}, {}, ""),
-        ({"totl": 200}, {}, "has matched no event"),
+        ({"totl": 200}, {}, "reads a field that an event lacks"),
         ({"totl": 200}, {"filter": "has(event.data.total) && event.data.total > 100"}, ""),
         ({"total": "200"}, {}, "could not process an event"),
         ({"total": 200}, {"key": "event.data.customer", "debounce": "1m"}, "could not process"),
@@ -300,9 +300,9 @@ async def test_an_event_that_a_trigger_cannot_judge_raises_an_alarm(
     assert not alarms_of(api_node)
 
 
-async def test_a_filter_that_has_matched_may_skip_events_of_another_shape(client, api_node):
+async def test_a_match_does_not_hide_a_misspelled_field(client, api_node):
     await post_ok(client, "jobs", JOB)
-    await post_ok(client, "triggers", TRIGGER | {"filter": "event.data.total > 100"})
-    await send(client, ORDER | {"id": "1", "data": {"total": 200}})
-    await send(client, ORDER | {"id": "2", "data": {"refund": 200}})
-    assert not alarms_of(api_node)
+    await post_ok(client, "triggers", TRIGGER | {"filter": "event.data.vip || event.data.totl > 9"})
+    await send(client, ORDER | {"id": "1", "data": {"vip": True, "total": 200}})
+    await send(client, ORDER | {"id": "2", "data": {"vip": False, "total": 200}})
+    assert "reads a field that an event lacks" in alarms_of(api_node)
