@@ -25,7 +25,7 @@ def fields_with_values(fields: Iterable[str], values: Iterable[Mapping[str, Any]
 
 
 def _short(value: Any) -> str:
-    if value in (None, "", [], {}):
+    if value in (None, "", {}):
         return "(not set)"
     text = value if isinstance(value, str) and value.isprintable() else json.dumps(value)
     return text if len(text) <= VALUE_CHARS_MAX else f"{text[:VALUE_CHARS_MAX]}..."

@@ -24,7 +24,7 @@ _FALLBACK_HINT: Final = (
     "this one to fail the run"
 )
 _CONDITION: Final = "a condition does no work, so it cannot make up for a failure"
-_CONDITION_HINT: Final = "move recovers: true to the step that follows it"
+_CONDITION_HINT: Final = "move recovers to the step that follows it"
 
 
 def check_failure_handlers(view: View, spec: JobSpec, stored: Job | None) -> None:

@@ -56,6 +56,7 @@ class RunFolder:
         replaced: the successful step that has replaced each file, by fingerprint.
         creators: the latest successful attempt that has created each new file, by fingerprint.
         taken: the fingerprints that other runs have committed since it began.
+        enclosing: once it has failed, the workflow runs that it was a part of.
         builds_on_success: whether it reuses steps whose changes are already part of its base.
     """
 
@@ -65,6 +66,7 @@ class RunFolder:
     replaced: dict[int, str] = field(default_factory=dict)
     creators: dict[int, Creator] = field(default_factory=dict)
     taken: dict[int, None] = field(default_factory=dict)
+    enclosing: tuple[ExecutionId, ...] = ()
     builds_on_success: bool = False
 
     @property

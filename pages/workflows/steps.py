@@ -94,7 +94,11 @@ def step_form(console: Console, drawing: CanvasState, name: str, errors: Faults)
 def _step_schema() -> Json:
     """Return the schema of a step, in which `recovers` is a choice, because unset is not false."""
     schema = Node.model_json_schema()
-    labels = {True: "Yes: the run can succeed", False: "No: the run fails"}
+    labels = {
+        True: "Yes: it does the failed step's work",
+        "until_retry": "Yes, but a retry repeats the failed step",
+        False: "No: the run fails",
+    }
     schema["properties"]["recovers"] |= {"enum": [*labels], "x-option-labels": labels}
     return schema
 

@@ -19,7 +19,7 @@ from app.node.context import NodeContext
 from engine.core.errors import ChronosError
 from engine.core.ids import JobId
 from engine.files.code_archive import LOCK, open_archive
-from engine.files.folder_contents import is_log, is_replaceable
+from engine.files.folder_contents import is_replaceable
 from engine.files.folder_layers import Entry, Kind, Layer, encode_layer
 from engine.files.store import Area, ContentId
 from engine.model.jobs.job import Job
@@ -50,8 +50,6 @@ class UpstreamFolders:
                 # The job's own change to the file must succeed its own last version.
                 version = own[path].version if path in own else ""
                 entry = structs.replace(stored, upstream=lender.name, version=version)
-                if is_log(path) and path in own:  # each job continues its own
-                    continue
                 if _is_lent(path, entry) and _wins(job, path, entry, lent.get(path, own.get(path))):
                     lent[path] = entry
         if not lent:
@@ -112,7 +110,7 @@ def _wins(job: Job, path: str, entry: Entry, other: Entry | None) -> bool:
         return True
     if (entry.kind, entry.digest, entry.target) == (other.kind, other.digest, other.target):
         return True
-    if is_replaceable(path) or is_log(path) or Kind.DELETED in (entry.kind, other.kind):
+    if is_replaceable(path) or Kind.DELETED in (entry.kind, other.kind):
         return entry.modified_ns > other.modified_ns
     name = other.upstream or job.name
     raise ChronosError(

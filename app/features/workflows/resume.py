@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
@@ -23,13 +23,14 @@ from app.features.workflows.resume_values import (
 from app.features.workflows.reuse import StepChanges
 from app.features.workflows.schemas import Resume, ResumeStep
 from app.node.run_content import content_of
+from app.writes.unkept_files import losses_in_sub_workflows
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId
 from engine.files.whereabouts import NOTHING_LOST, LostFiles
 from engine.history.queries.history import Queries
 from engine.history.queries.later_runs import later_runs, superseded_work
-from engine.history.queries.run_files import files_of, step_runs
+from engine.history.queries.run_files import RunFile, files_of, step_runs
 from engine.history.readable import Readable
 from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.job import Job
@@ -200,8 +201,9 @@ class ResumePlanner:
         marked = {*work.marks, *repaired}
         values = ResumeValues(self._view, job, past, context)
         sub_runs, sub_risks = self._plan_sub_runs(job, past, values, options)
-        changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks])
-        changes.add_missing_files(self._steps_without_files(past))
+        with_files, without_files = self._steps_by_files(past)
+        changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks], with_files)
+        changes.add_missing_files(without_files)
         # A step can be reused only together with the steps before it.
         reused = {*options.reuse}.union(*map(graph.preceding, options.reuse))
         repeats_of = partial(
@@ -221,7 +223,13 @@ class ResumePlanner:
             for node, cleanup in repeats.cleaned_up.items()
         } | changes.reasons
         # A new mark stands, but a cleanup must follow the setup that is now repeated.
-        standing = [node for node in marks if not graph.nodes[node].undoes]
+        standing = {node for node in marks if not graph.nodes[node].undoes}
+        asked = graph.with_descendants(options.restart_from)
+        # These need the user's decision, because their work is not in the working folder.
+        followers = (
+            (graph.following(changes.outdated) & repeats.duplicated) - changed.keys() - marked
+        )
+        standing |= followers.intersection(options.reuse)
         done = past.checkpoint(graph, sub_runs, changes.relisted)
         checkpoint = done.without(graph, repeats._replace(steps=repeats.steps.difference(standing)))
         checkpoint.marks.update(marks)
@@ -231,24 +239,30 @@ class ResumePlanner:
         step_risks = StepRisks(self._view, job, past, self._is_deleted)
         risks += [*sub_risks, *step_risks.of_ambiguous_ends(repeats.recovered)]
         risks += [*step_risks.of_removed_steps(), *step_risks.of_detached_fallbacks()]
-        risks += step_risks.of_duplicates(repeats.duplicated - {*marks}, marked, changed)
+        risks += step_risks.of_duplicates(repeats.duplicated - {*marks} - standing, marked, changed)
         risks += step_risks.of_cleanups(repeats.cleaned_up)
-        unasked = {*changes.outdated} - graph.with_descendants(options.restart_from)
-        risks += step_risks.of_stored_changes(unasked)
+        risks += step_risks.of_stored_changes(
+            (changes.outdated.keys() & values.with_outdated_folder) - asked
+        )
+        risks += step_risks.of_followers(followers - standing)
+        risks += step_risks.of_unkept_changes(
+            values.with_outdated_folder & {*marks, *repeats.recovered}
+        )
+        risks += losses_in_sub_workflows(self._view, job, past.id, marks)
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changed
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
         steps = preview_steps(graph, checkpoint, reasons)
         return ResumePlan(checkpoint, steps, risks, outdated=sorted(changes.outdated))
 
-    def _steps_without_files(self, past: PastRun) -> set[str]:
-        """Return the successful steps with a file that could not be stored, or has been lost."""
+    def _steps_by_files(self, past: PastRun) -> tuple[set[str], set[str]]:
+        """Return the successful steps with files, and those with one that is not stored or lost."""
         steps = step_runs(self._history, past.id, past.row["replay_of"] or "", past.context.work)
         folders = {step.folder: step.execution_id for step in steps if step.is_success}
         files = files_of(self._history, folders)
         lost = self._lost_files.among([content_of(found) for found in files if found.file.digest])
         missing = (found for found in files if found.file.problem or content_of(found) in lost)
-        return {found.path.partition("/")[0] for found in missing}
+        return _steps_of(files), _steps_of(missing)
 
     def _add_later_runs(self, workflow: Job, past: PastRun) -> tuple[set[str], list[str]]:
         """Add the steps that were repaired separately. Return them, and other repeats as risks."""
@@ -302,6 +316,10 @@ class ResumePlanner:
 
     def _is_deleted(self, run: ExecutionId) -> bool:
         return bool(run) and self._queries.execution(run) is None
+
+
+def _steps_of(files: Iterable[RunFile]) -> set[str]:
+    return {found.path.partition("/")[0] for found in files}
 
 
 def _without_redacted(inputs: Mapping[str, Any], earlier: Mapping[str, Any]) -> dict[str, Any]:

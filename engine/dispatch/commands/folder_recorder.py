@@ -17,13 +17,7 @@ from engine.dispatch.commands.result_files import HAS_SECRET
 from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
 from engine.dispatch.secrets.secret_files import has_only_secrets
-from engine.files.folder_contents import (
-    CACHE_MARKERS,
-    ToolCaches,
-    folders_above,
-    is_log,
-    is_replaceable,
-)
+from engine.files.folder_contents import CACHE_MARKERS, ToolCaches, folders_above, is_replaceable
 from engine.files.folder_layers import (
     SMALL_BYTES,
     Entry,
@@ -82,8 +76,6 @@ class FolderRecorder:
         self._present: set[str] = set()
         self._folders: set[str] = set()
         self._with_secrets: list[str] = []
-        self._continued_logs: set[str] = set()
-        """The logs of other jobs to which it has appended, and which are now its own."""
         self._marked: set[str] = set()
         self._problems: dict[str, str] = {}
         self._sizes: dict[str, int] = {}
@@ -145,9 +137,6 @@ class FolderRecorder:
 
     def _store_file(self, path: str, file: IO[bytes], size: int, entry: Entry) -> None:
         self._count(path, size)
-        lent = self._start.stored.get(path)
-        if lent and lent.upstream and is_log(path) and self._start.is_extended_by(path, file):
-            self._continued_logs.add(path)
         file.seek(0)
         if size >= SMALL_BYTES:
             digest = self._save(chunks_of(file))
@@ -224,11 +213,12 @@ class FolderRecorder:
             if lent is None or not lent.upstream or lent.kind is Kind.FOLDER:
                 continue
             is_deleted = entry.kind is Kind.DELETED
-            if is_deleted or not (is_replaceable(path) or path in self._continued_logs):
+            if is_deleted or not is_replaceable(path):
                 verb = "deleted" if is_deleted else "changed"
                 raise FolderNotStored(
                     f"it {verb} {self._shown(path)}, which belongs to the job {lent.upstream}",
-                    "make both jobs steps of one workflow, or give each its own files",
+                    "make both jobs steps of one workflow, give each its own files and logs, or "
+                    "set fresh: true",
                 )
 
     def skip_cache(self, folder: str) -> None:

@@ -12,7 +12,7 @@ from engine.dispatch.commands.launch import Refused
 from engine.files.code_archive import CodeArchive, Member
 from engine.files.folder_contents import folders_above, is_replaceable
 from engine.files.folder_layers import Entry, Kind, Layer
-from engine.files.store import CHUNK_BYTES, chunks_of
+from engine.files.store import chunks_of
 
 NAMES_SHOWN = 3
 
@@ -108,14 +108,6 @@ class FolderStart:
         file.seek(0)
         expected = self.code_digest(path) if path in self.code else self.stored[path].digest
         return _digest_of(chunks_of(file)) == expected
-
-    def is_extended_by(self, path: str, file: IO[bytes]) -> bool:
-        """Return whether `file` begins with the bytes of the stored file at a path."""
-        entry = self.stored[path]
-        file.seek(0)
-        starts = range(0, entry.size, CHUNK_BYTES)
-        chunks = (file.read(min(CHUNK_BYTES, entry.size - start)) for start in starts)
-        return _digest_of(chunks) == entry.digest
 
     def notices(self) -> Iterator[str]:
         """Yield the lines for the attempt's log."""

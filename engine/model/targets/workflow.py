@@ -80,9 +80,10 @@ class Node(Checked):
     undoes: str | tuple[str, ...] = ""
     """The earlier step or steps that this cleanup step undoes, or [] for none. A resume or retry
     repeats them if work before the cleanup must run again. Required if the workflow has retries."""
-    recovers: bool | None = None
+    recovers: bool | Literal["until_retry"] | None = None
     """Whether the step makes up for the failure that leads to it, so that the run can still
-    succeed. A branch that merges with the work after the failed step requires it on one step."""
+    succeed. A branch that merges with the work after the failed step requires it on one step.
+    With until_retry, a retry or resume tries the failed step again."""
     position: Position | None = None
     """Where the editor shows the step."""
     timeout: Duration = ""
@@ -304,7 +305,7 @@ class WorkflowSteps(Options):
             if node.recovers and not (
                 name in handlers or any(_precedes(handler, name, before) for handler in handlers)
             ):
-                raise ValueError(f"{name} has recovers: true, but no failure edge leads to it")
+                raise ValueError(f"{name} has recovers, but no failure edge leads to it")
             for step in node.undone_steps or ():
                 if not _precedes(step, name, before):
                     raise ValueError(f"{name} undoes {step[:70]!r}, which is not an earlier step")

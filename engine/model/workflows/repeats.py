@@ -94,7 +94,7 @@ def _recovered_steps(graph: Graph, failed: Collection[str], effective: set[str])
     """Return the failed steps whose fallback has had an effect, itself or by its own fallback."""
     replaced_by = defaultdict[str, list[str]](list)
     for name in failed:
-        for fallback in graph.fallbacks_of(name):
+        for fallback in graph.substitutes_of(name):
             replaced_by[fallback].append(name)
     replaced = [name for fallback in effective for name in replaced_by[fallback]]
     return {*reachable(replaced, replaced_by.__getitem__)}

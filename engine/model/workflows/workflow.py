@@ -169,6 +169,10 @@ class Graph:
         """Return the steps that make up for the failure of a step."""
         return [step for name in self.handlers_of(node) for step in self.fallbacks_from(name)]
 
+    def substitutes_of(self, node: str) -> list[str]:
+        """Return the fallbacks that do a step's work, so that it must not run after them."""
+        return [name for name in self.fallbacks_of(node) if self.nodes[name].recovers is True]
+
     def fallbacks_from(self, handler: str) -> list[str]:
         """Return the first steps with `recovers` on the branch that begins with a handler."""
 

@@ -84,11 +84,11 @@ def _with_explicit_steps(workflow: JobSpec) -> JobSpec:
 
 
 def _with_explicit_handlers(workflow: Document) -> Document:
-    """Return a workflow's nodes, in which each handler makes up for the failure that it follows."""
+    """Return a workflow's nodes, in which each handler lets the run succeed after a failure."""
     nodes = with_harmless_cleanups(workflow)
     for edge in workflow.get("edges", ()):
         if edge.get("condition") == "failure":
-            nodes[edge["target_node"]] = nodes[edge["target_node"]] | {"recovers": True}
+            nodes[edge["target_node"]] = nodes[edge["target_node"]] | {"recovers": "until_retry"}
     return nodes
 
 

@@ -98,6 +98,8 @@ def record_attempt(state: State, execution: Execution, result: AttemptResult) ->
     if is_success:
         _commit(state, job_id, run_id, run)
     elif run.layers or execution.id in state.flows:
+        if execution.part and (parent := state.executions.get(execution.part.run)):
+            run.enclosing = tuple(each.id for each in state.lineage(parent))
         folder.retain(run_id, run)
 
 
@@ -149,6 +151,8 @@ def continue_folder(state: State, execution: Execution, workflow: Job, flow: Flo
         folder.open_run(execution.id).builds_on_success = True
     if failed is None:
         return
+    if failed.version == folder.version:  # some entries of a marked fan-out may have succeeded
+        reused.update(flow.marks)
     for step in filter(reused.__contains__, failed.layers):
         for layer in failed.successes([step]):
             folder.open_run(execution.id).add(step, structs.replace(layer, ended_us=0))

@@ -91,6 +91,13 @@ class WorkingFolderView(BaseView):
                 if step and any(layer.changes.fingerprints for layer in run.successes([step]))
             ]
 
+    def failed_runs_within(self, job_id: JobId, enclosing: ExecutionId) -> list[ExecutionId]:
+        """Return a job's runs that failed as a part of a workflow run, and have left changes."""
+        with self._lock:
+            folder = self._state.folders.get(job_id)
+            failed = folder.failed.items() if folder else ()
+            return [run_id for run_id, run in failed if enclosing in run.enclosing]
+
     def retained_layers(self) -> dict[JobId, set[str]]:
         """Return the hashes of the layers that each job's working folder needs."""
         with self._lock:

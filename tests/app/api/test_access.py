@@ -47,7 +47,7 @@ UNFILTERED_MEMBERS = frozenset(
         # These give only hashes and step names, of a job that the caller has looked up.
         *("has_working_folders", "folder_commits", "commits_for", "failed_run_commits"),
         *("steps_with_outdated_folder", "steps_with_unkept_files", "retained_layers"),
-        "builds_on_success",
+        *("builds_on_success", "failed_runs_within"),
         # `opened` decrypts a job that the caller already has. Only a node's own tasks use the rest.
         *("opened", "has_unsealed_jobs", "live_versions", "job_ciphertexts"),
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),

@@ -107,4 +107,4 @@ def test_a_failure_edge_still_makes_up_for_the_failure():
     nodes = {name: {"type": "http", "config": {"url": URL}} for name in "abc"}
     spec = upgraded(parsed(nodes=nodes, edges=["a -> b: complete", "a -> c: failure"]))
     stored = spec.target.options["nodes"]
-    assert [node.get("recovers") for node in stored.values()] == [None, None, True]
+    assert [node.get("recovers") for node in stored.values()] == [None, None, "until_retry"]

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+from itertools import pairwise
 
 import pytest
 
@@ -250,12 +251,11 @@ def test_a_repair_repeats_a_step_whose_files_another_day_has_replaced(project, t
     assert stored(project, "repeated", "all").split() == [day(2), day(3)]
 
 
-def nights(project, tmp_path, name, first, second, failing):
-    """Run two steps for three nights. The second fails on the night that was `failing` days ago."""
+def nights(project, tmp_path, name, first, second, failing, **between):
+    """Run steps in turn for three nights. The last one fails `failing` days ago."""
     fail = tmp_path / "fail"
-    document = workflow(
-        name, "first>second", first=first, second=f"[ -e {fail} ] && exit 1; {second}"
-    )
+    steps = {"first": first, **between, "second": f"[ -e {fail} ] && exit 1; {second}"}
+    document = workflow(name, *map(">".join, pairwise(steps)), **steps)
     project.apply(document | {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True})
     runs = {}
     for ago in (4, 3, 2):
@@ -279,6 +279,50 @@ def test_a_repair_reuses_a_step_that_never_writes_to_the_folder(project, tmp_pat
     nights(project, tmp_path, "sending", send, "echo x >> n", failing=3)
     project.repair("sending", "--since", "5d")
     assert (tmp_path / "sent").read_text().split() == [day(4), day(3), day(2)]
+
+
+def test_a_repair_reads_the_state_of_the_last_load_again(project, tmp_path):
+    read = 'cat loaded > "$CHRONOS_FILES/since" 2>/dev/null || true'
+    load = (
+        'since=$(cat "$CHRONOS_UPSTREAM/first/since"); '
+        f"for d in {day(4)} {day(3)} {day(2)}; do if [[ $d > $since && ! $d > $CHRONOS_DATE ]]; "
+        "then echo $d | tee loaded >> ledger; fi; done"
+    )
+    nights(project, tmp_path, "watermark", read, load, failing=3)
+    project.repair("watermark", "--since", "5d")
+    assert stored(project, "watermark", "ledger").split() == [day(4), day(3), day(2)]
+
+
+def test_a_repair_asks_before_it_repeats_work_outside_the_folder(project, tmp_path):
+    mail = f"echo $CHRONOS_DATE >> {tmp_path}/sent"
+    runs = nights(project, tmp_path, "mailing", "echo x >> rows", "true", failing=3, mail=mail)
+    assert "--reuse STEP" in project.try_ctl("repair", "mailing", "--since", "5d", "--yes").output
+    project.ctl("workflow", "resume", "mailing", runs[3], "--reuse", "mail")
+    wait_for(lambda: stored(project, "mailing", "rows") == "x\n" * 3)
+    assert (tmp_path / "sent").read_text().split() == [day(4), day(3), day(2)]
+
+
+def test_a_marked_fan_out_keeps_the_files_of_its_finished_entries(project):
+    config = {"run": "[ $X != y ] && touch $X", "env": {"X": "${{ item }}"}}
+    split = {"type": "script", "config": config, "each": "['x', 'y', 'z']"}
+    project.apply(workflow("partly", "split>end", split=split, end="ls ? > seen"))
+    earlier, later = project.run("partly")["id"], project.run("partly")["id"]
+    mark = ("split", "--note", "by hand")
+    project.ctl("workflow", "mark-done", "partly", later, *mark)
+    assert ended(project.node, project.latest("partly")["id"])["status"] == "success"
+    assert stored(project, "partly", "seen").split() == ["x", "z"]
+    assert "would lack" in project.try_ctl("workflow", "mark-done", "partly", earlier, *mark).output
+
+
+def test_a_mark_does_not_discard_the_rows_of_a_sub_workflow(project):
+    call = {"type": "sub_workflow", "config": {"workflow": "child"}}
+    outer = {"kind": "workflow", "name": "outer", "nodes": {"call": call}}
+    project.apply(workflow("child", "load>mail", load="echo x >> rows", mail="false"), outer)
+    run, note = project.run("outer")["id"], ("--note", "by hand")
+    for mark in (("run", "mark-done", run), ("workflow", "mark-done", "outer", run, "call")):
+        assert "default/child would lack what load wrote" in project.try_ctl(*mark, *note).output
+    project.ctl("workflow", "mark-done", "child", project.latest("child")["id"], "mail", *note)
+    wait_for(lambda: project.try_ctl("job", "folder", "child", "rows").stdout == "x\n")
 
 
 def test_a_later_step_of_an_earlier_success_is_repeated_without_its_rows(project, tmp_path):
@@ -405,24 +449,23 @@ def test_a_dependent_may_not_alter_its_upstream_s_data(project, verb, line):
     assert f"it {verb} a.db, which belongs to the job before-{verb}" in project.run(verb)["error"]
 
 
-def test_jobs_of_one_project_may_write_the_same_log_and_page(project):
-    write = "| tee page.html >> etl.log"
-    line = f"cat page.html; echo later {write}; cat etl.log"
-    later = job("later", line, code=".", dependencies=["earlier"])
-    project.apply(job("earlier", f"echo earlier {write}", code="."), later)
+def test_jobs_of_one_project_may_write_the_same_page(project):
+    later = job(
+        "later", "cat page.html; echo later > page.html", code=".", dependencies=["earlier"]
+    )
+    project.apply(job("earlier", "echo earlier > page.html", code="."), later)
     for _ in range(2):
         project.succeed("earlier")
-        found = project.succeed("later")["response"]
-    assert found.split() == ["earlier", "earlier", "later", "later"]
+        assert project.succeed("later")["response"] == "earlier\n"
     assert stored(project, "later", "page.html") == "later\n"
 
 
-def test_a_dependent_reads_a_downloaded_log_but_may_not_edit_it(project):
+def test_a_dependent_reads_a_downloaded_log_but_may_not_change_it(project):
     follower = {"code": ".", "dependencies": ["download"]}
     project.apply(
         job("download", "echo line >> access.log", code="."),
         job("counting", "cat access*.log | wc -l", **follower),
-        job("editing", "sed -i s/line/edited/ access.log", **follower),
+        job("editing", "echo counted >> access.log", **follower),
     )
     for lines in (1, 2):
         project.succeed("download")

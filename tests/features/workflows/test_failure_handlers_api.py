@@ -123,6 +123,14 @@ async def test_a_resume_finishes_the_work_after_a_notification(workflows):
     assert (run["status"], workflows.called) == ("success", ["copy", "pub"])
 
 
+async def test_a_resume_tries_an_optional_step_again(workflows):
+    await create(
+        workflows, f"{NOTIFIED}, charge -> other", notify={"recovers": "until_retry", "undoes": []}
+    )
+    run = await workflows.resume(await workflows.start(broken=["copy", "other"]))
+    assert (run["status"], sorted(workflows.called)) == ("success", ["copy", "other", "pub"])
+
+
 async def test_only_the_step_after_a_failure_edge_can_recover(client):
     nodes = {"copy": call("copy"), "tidy": call("tidy", **RECOVERS)}
     document = {"name": "nightly", "nodes": nodes, "edges": ["copy -> tidy: complete"]}
