@@ -108,7 +108,7 @@ class RunFolder:
             rival, ordering = f"the parallel step {rivals[key]}", "order the steps"
         return (
             f"{rival} changed {changes.name_of(key)} in the working folder too; give each its own "
-            f"file, print the lines of a log instead, write it only in an earlier step, "
+            "file, print the lines of a log instead, write it only in an earlier step, "
             f"{ordering}, delete a scratch file at the step's end, or set fresh: true"
         )
 

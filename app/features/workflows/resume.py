@@ -12,6 +12,7 @@ from msgspec import UNSET, structs
 
 from app.features.executions.schemas import Status as RunStatus
 from app.features.workflows.past_work import PastRun, outdated_steps
+from app.features.workflows.resume_folder import FolderSinceRun
 from app.features.workflows.resume_preview import preview_steps
 from app.features.workflows.resume_risks import StepRisks
 from app.features.workflows.resume_values import (
@@ -202,9 +203,11 @@ class ResumePlanner:
         values = ResumeValues(self._view, job, past, context)
         sub_runs, sub_risks = self._plan_sub_runs(job, past, values, options)
         with_files, without_files = self._steps_by_files(past)
-        changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks], with_files)
+        folder = FolderSinceRun(self._view, job, past, options.reuse, with_files)
+        accepted = [*options.reuse, *marks]
+        changes = StepChanges(self._view, job, values, work, accepted, folder.outdated)
         changes.add_missing_files(without_files)
-        # A step can be reused only together with the steps before it.
+        # Reusing a step says that no cleanup has undone it, or the steps before it.
         reused = {*options.reuse}.union(*map(graph.preceding, options.reuse))
         repeats_of = partial(
             steps_to_repeat,
@@ -224,36 +227,27 @@ class ResumePlanner:
         } | changes.reasons
         # A new mark stands, but a cleanup must follow the setup that is now repeated.
         standing = {node for node in marks if not graph.nodes[node].undoes}
-        asked = graph.with_descendants(options.restart_from)
-        # These need the user's decision, because their work is not in the working folder.
-        followers = (
-            (graph.following(changes.outdated) & repeats.duplicated) - changed.keys() - marked
-        )
+        followers = folder.followers(repeats.duplicated - changed.keys() - marked)
         standing |= followers.intersection(options.reuse)
         done = past.checkpoint(graph, sub_runs, changes.relisted)
-        checkpoint = done.without(graph, repeats._replace(steps=repeats.steps.difference(standing)))
+        checkpoint = done.without(graph, repeats._replace(steps=repeats.steps - standing))
+        checkpoint = structs.replace(checkpoint, accepted=tuple(sorted(folder.accepted)))
         checkpoint.marks.update(marks)
-        accepted = values.with_outdated_folder.intersection(options.reuse)
-        checkpoint = structs.replace(checkpoint, accepted=tuple(sorted(accepted)))
 
         step_risks = StepRisks(self._view, job, past, self._is_deleted)
         risks += [*sub_risks, *step_risks.of_ambiguous_ends(repeats.recovered)]
         risks += [*step_risks.of_removed_steps(), *step_risks.of_detached_fallbacks()]
         risks += step_risks.of_duplicates(repeats.duplicated - {*marks} - standing, marked, changed)
         risks += step_risks.of_cleanups(repeats.cleaned_up)
-        risks += step_risks.of_stored_changes(
-            (changes.outdated.keys() & values.with_outdated_folder) - asked
-        )
-        risks += step_risks.of_followers(followers - standing)
-        risks += step_risks.of_unkept_changes(
-            values.with_outdated_folder & {*marks, *repeats.recovered}
-        )
+        risks += folder.risks_of_stored_changes(options.restart_from)
+        risks += folder.risks_of_followers(followers - standing)
+        risks += folder.risks_of_unkept_changes([*marks, *repeats.recovered])
         risks += losses_in_sub_workflows(self._view, job, past.id, marks)
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changed
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
         steps = preview_steps(graph, checkpoint, reasons)
-        return ResumePlan(checkpoint, steps, risks, outdated=sorted(changes.outdated))
+        return ResumePlan(checkpoint, steps, risks, outdated=sorted(folder.outdated))
 
     def _steps_by_files(self, past: PastRun) -> tuple[set[str], set[str]]:
         """Return the successful steps with files, and those with one that is not stored or lost."""

@@ -27,9 +27,8 @@ def preview_steps(graph: Graph, done: Checkpoint, reasons: Mapping[str, str]) ->
             step = ResumeStep(step=name, action="skip", reason=reason)
         elif name in done.recovered:
             results[name] = RECOVERED
-            reason = (
-                f"it has failed, and {' or '.join(graph.substitutes_of(name))} makes up for that"
-            )
+            fallbacks = " or ".join(graph.substitutes_of(name))
+            reason = f"it has failed, and {fallbacks} makes up for that"
             step = ResumeStep(step=name, action="reuse", reason=reason)
         elif name in done.steps:
             reason = "it was marked or repaired" if name in done.marks else "it has succeeded"

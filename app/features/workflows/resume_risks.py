@@ -57,40 +57,6 @@ class StepRisks:
                 f"or resume {self._past.id} with --from STEP to repeat or --reuse STEP to keep them"
             )
 
-    def of_stored_changes(self, outdated: Collection[str]) -> Iterator[str]:
-        """Yield a risk if steps would run again although the working folder has their changes."""
-        run, is_success = self._past.id, self._past.row["status"] == "success"
-        if outdated and (is_success or self._view.builds_on_success(self._job.id, run)):
-            reuse = (
-                "with --reuse STEP"
-                if is_success
-                else "the successful run with --reuse STEP --force"
-            )
-            yield (
-                f"the working folder has changed since, so {', '.join(sorted(outdated))} would run "
-                f"again and may add the same data twice; resume {run} with --from STEP to repeat, "
-                f"or {reuse} to use the folder as it is now"
-            )
-
-    def of_followers(self, steps: Collection[str]) -> Iterator[str]:
-        """Yield a risk for finished steps that follow one which the working folder has outdated."""
-        nodes = graph_of(self._job).nodes
-        if names := ", ".join(name for name in nodes if name in steps and does_work(nodes[name])):
-            yield (
-                f"the working folder has changed since, so an earlier step runs again, and then "
-                f"the finished {names}; resume {self._past.id} with --from STEP to repeat or "
-                "--reuse STEP to keep each"
-            )
-
-    def of_unkept_changes(self, outdated: Collection[str]) -> Iterator[str]:
-        """Yield a risk for each fan-out that does not run again, and whose changes are outdated."""
-        for step in self._view.steps_with_unkept_files(self._job.id, self._past.id):
-            if step in outdated:
-                yield (
-                    f"the working folder has changed since, and would lack what the finished "
-                    f"entries of {step} wrote; resume {self._past.id} with --from {step} instead"
-                )
-
     def of_detached_fallbacks(self) -> Iterator[str]:
         """Yield a risk for each fallback that has done its work, but is renamed or removed."""
         graph, earlier, work = graph_of(self._job), self._past.graph, self._past.work

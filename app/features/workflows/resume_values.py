@@ -35,8 +35,6 @@ class ResumeValues:
         now: what a run with `context` would give them, if it had the finished run's ID.
         with_new_id: the variables of `now` with another `run.id`.
         with_new_code: the steps whose code is not the one that the finished run had.
-        with_outdated_folder: the steps that write to the working folder, if it has changed since.
-        has_succeeded: whether the run did, so that the working folder has all of its changes.
     """
 
     def __init__(self, view: View, job: Job, past: PastRun, context: RunContext):
@@ -45,9 +43,6 @@ class ResumeValues:
         self.now = RunValues(graph_of(job), self._new_values(past.id))
         self.with_new_id = self._new_values(_NEW_RUN)
         self.with_new_code = _steps_with_new_code(view, job, past)
-        outdated = view.steps_with_outdated_folder(job.id, past.id) if job.spec.keeps_folder else ()
-        self.with_outdated_folder = {*outdated} & job.spec.steps.keys()
-        self.has_succeeded = past.row["status"] == "success"
 
     def _new_values(self, run: ExecutionId) -> dict[str, Any]:
         context = self._context

@@ -27,10 +27,12 @@ from engine.state.view import View
 class StepChanges:
     """Finds the steps whose results no longer fit, except for those that the user has `accepted`.
 
+    Args:
+        outdated: why some steps start afresh in any case.
+
     Attributes:
         reasons: why each of these steps starts afresh.
         relisted: the finished fan-outs whose lists have changed. They keep their entries.
-        outdated: the finished steps that depend on a working folder which has changed since.
     """
 
     def __init__(
@@ -40,16 +42,15 @@ class StepChanges:
         values: ResumeValues,
         work: PastWork,
         accepted: Collection[str],
-        with_files: Collection[str],
+        outdated: dict[str, str],
     ):
         self._values, self._work, self._graph = values, work, values.now.graph
         self._paths = {name: _paths_of(view, job, name) for name in self._graph.nodes}
         exempt = {*accepted, *self._graph.undoing.values()}
         steps = [name for name in self._graph.nodes if name not in exempt]
         self._done = [name for name in steps if work.outputs[name] and name not in work.marks]
-        self.reasons = {name: reason for name in steps if (reason := self._change(name))}
-        self.outdated = self._outdated_by_folder(job, accepted, with_files)
-        self.reasons = self.outdated | self.reasons
+        changed = {name: reason for name in steps if (reason := self._change(name))}
+        self.reasons = outdated | changed
         self.relisted = [
             name
             for name in filter(work.is_complete, self._done)
@@ -58,31 +59,6 @@ class StepChanges:
         for name in self.relisted:
             for edge in self._graph.after.get(name, ()):
                 self.reasons.setdefault(edge.node, f"it follows {name}")
-
-    def _outdated_by_folder(
-        self, job: Job, accepted: Collection[str], with_files: Collection[str]
-    ) -> dict[str, str]:
-        """Return why steps cannot be reused if the working folder has changed since their run."""
-        values, work = self._values, self._work
-        if not values.with_outdated_folder:
-            return {}
-        # A result may have been read from the folder, as the time of the last load is.
-        has_result = {*with_files, *self._graph.read}.difference(accepted)
-        reasons = {
-            name: "its result may come from the working folder, which has changed since"
-            for name, step in job.spec.steps.items()
-            if step.has_workspace and name in has_result
-        }
-        # Reusing a step of a failed run would lose its changes, so a user cannot accept that.
-        writers = values.with_outdated_folder.difference(accepted if values.has_succeeded else ())
-        reasons |= dict.fromkeys(
-            writers, "it writes to the working folder, which has changed since"
-        )
-        return {
-            name: reason
-            for name, reason in reasons.items()
-            if work.outputs[name] and name not in work.marks
-        }
 
     def add_missing_files(self, steps: Collection[str]) -> None:
         """Have these steps start afresh, because the next ones could not read their files."""
