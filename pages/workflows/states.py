@@ -60,9 +60,12 @@ def step_needing_attention(workflow: types.Workflow, run: types.WorkflowRun) -> 
 
 
 def first_failed_step(states: Mapping[str, types.NodeState]) -> str:
-    """Return the step that failed first, or "" if none did."""
+    """Return the step that failed first, preferring one without a fallback, or "" if none did."""
     failed = [name for name, state in states.items() if state["status"] in FAILED]
-    return min(failed, key=lambda name: states[name].get("ended_at") or "", default="")
+    unrecovered = [name for name in failed if not states[name].get("is_recovered")]
+    return min(
+        unrecovered or failed, key=lambda name: states[name].get("ended_at") or "", default=""
+    )
 
 
 def ordered_steps(workflow: types.Workflow) -> list[str]:

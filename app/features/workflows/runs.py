@@ -95,6 +95,9 @@ def finished_step_states(
     for name in (records.workers.keys() & states.keys()) - work.marks.keys():
         statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
         states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
+    for name in states.keys() & work.failed(graph):
+        if any(map(work.is_complete, graph.fallbacks_of(name))):
+            states[name]["is_recovered"] = True
     return {name: states[name] for name in [*graph.nodes, *over] if name in states}
 
 

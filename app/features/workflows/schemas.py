@@ -173,6 +173,8 @@ class NodeState(ResponseModel):
     answered_by: NotRequired[Annotated[str, Field(default="")]]
     note: NotRequired[Annotated[str, Field(default="")]]
     """Why a user marked the step as done or skipped it."""
+    is_recovered: NotRequired[Annotated[bool, Field(default=False)]]
+    """In a finished run, whether the step has failed and a fallback has made up for that."""
     items: NotRequired[ItemCounts | None]
     workers: NotRequired[Annotated[list[WorkerResult], Field(default=[])]]
     """Results per worker. Only set for a step with every_worker."""

@@ -7088,6 +7088,8 @@ class NodeState(TypedDict):
     answered_by: NotRequired[str]
     note: NotRequired[str]
     """Why a user marked the step as done or skipped it."""
+    is_recovered: NotRequired[bool]
+    """In a finished run, whether the step has failed and a fallback has made up for that."""
     items: NotRequired[ItemCounts | None]
     workers: NotRequired[list[WorkerResult]]
     """Results per worker. Only set for a step with every_worker."""

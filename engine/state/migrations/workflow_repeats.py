@@ -21,7 +21,7 @@ _OUTPUT_REFERENCE: Final = re.compile(
 def former_repeats(graph: Graph, failed: Collection[str], succeeded: Collection[str]) -> set[str]:
     """Return the steps that a run's next attempt repeats, which ignores what was undone."""
     effective = {*succeeded} - {*graph.undoing.values()}
-    return steps_to_repeat(graph, failed, effective, intact=graph.nodes).steps
+    return steps_to_repeat(graph, failed, effective, not_cleaned_up=graph.nodes).steps
 
 
 def former_sub_run_repeats(

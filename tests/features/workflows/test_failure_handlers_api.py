@@ -176,6 +176,7 @@ async def test_a_failure_stands_through_several_resumes(workflows, client):
     run = await workflows.resume(await workflows.start(broken=["copy", "load"]), broken=["pub"])
     run = await workflows.resume(run)
     assert (run["status"], workflows.called) == ("success", ["pub"])
+    assert run["node_states"]["copy"]["is_recovered"]
     assert [run["node_states"][name]["status"] for name in ("copy", "mirror")] == [
         "failed",
         "reused",
