@@ -50,6 +50,8 @@ class StepPart:
 
     def read(self) -> tuple[Json, str]:
         """Return the step form's values and no error, as a step exists only if its YAML parsed."""
+        if self.values.get("undoes") == []:  # an empty field would look as if it were not set
+            return self.values | {"undoes": "[]"}, ""
         return self.values, ""
 
     def put(self, name: str, value: Any) -> None:
