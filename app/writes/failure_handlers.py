@@ -31,16 +31,23 @@ def check_failure_handlers(view: View, spec: JobSpec, stored: Job | None) -> Non
     """Require `recovers` where a handler's branch merges again, and `undoes` with retries."""
     if not (spec.is_workflow and spec.target and view.rules().has_declared_handlers):
         return
-    graph, nodes = graph_of_target(spec.target), f"dispatch.{spec.protocol}.nodes"
+    graph = graph_of_target(spec.target)
+    # The upgrade has given `recovers` to every handler of a stored workflow, and it may stay.
+    earlier = graph_of(stored).nodes if stored and stored.spec.is_workflow else {}
+    kept = {
+        name
+        for name, node in graph.nodes.items()
+        if node.recovers and name in earlier and earlier[name].recovers == node.recovers
+    }
+    nodes = f"dispatch.{spec.protocol}.nodes"
     problems = [
         Problem(f"{nodes}.{step}.recovers", _FALLBACK.format(failed), _FALLBACK_HINT)
         for step, failed in undeclared_fallbacks(graph).items()
+        if step not in kept
     ]
-    # The upgrade has given `recovers` to every handler of a stored workflow.
-    known = recovering_conditions(graph_of(stored)) if stored and stored.spec.is_workflow else set()
     problems += [
         Problem(f"{nodes}.{step}.recovers", _CONDITION, _CONDITION_HINT)
-        for step in sorted(recovering_conditions(graph) - known)
+        for step in sorted(recovering_conditions(graph) - kept)
     ]
     if spec.retry_policy.max_attempts > 1:
         problems += [

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -110,6 +111,8 @@ class RepairPlanner:
         }
         self._open_runs = view.open_executions()
         self._contexts: dict[str, RunContext] = {}
+        self._counts = Counter[JobId]()
+        """How much work of each job is selected."""
         self._redundant = set[str]()
         self._undone = set[str]()
         """The work that is left out, and that no open run does either."""
@@ -159,6 +162,7 @@ class RepairPlanner:
             self._redundant = redundant_starts(self._history, past, selected, self._contexts)
         if not (self._request.force or self._request.which == "all"):
             self._done_by_hand = done_by_hand(self._view, self._history, selected)
+        self._counts = Counter(job.id for job, _, _ in selected)
         for candidate in selected:
             self._add(past, candidate)
         self._add_outputs(past, selected)
@@ -455,14 +459,17 @@ class RepairPlanner:
             )
         try:
             planner = ResumePlanner(self._view, self._history, self._queries, self._lost_files)
-            resume = planner.plan(job, run, ResumeOptions(restart_from=self._steps(job)))
+            options = ResumeOptions(
+                restart_from=self._steps(job), is_one_of_several=self._counts[job.id] > 1
+            )
+            resume = planner.plan(job, run, options)
         except InvalidDocument as error:
             return LeftOut(work, "cannot_run", str(error))
         if resume.risks and not self._request.force:
             return LeftOut(work, "needs_force", resume.risks[-1])
         earlier = contexts_of(self._history, [run["id"]])[run["id"]]
         if resume.outdated:
-            cause = "another run has changed the working folder"
+            cause = "the working folder is no longer that of the run"
             item = structs.replace(item, reason=f"repeats {', '.join(resume.outdated)}: {cause}")
         return structs.replace(
             item,

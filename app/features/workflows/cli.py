@@ -59,6 +59,16 @@ Inputs = Annotated[
 Reason = Annotated[str, typer.Option("--note", help="The reason, for the audit log.")]
 Force = Annotated[bool, typer.Option("--force", help="Resume even if that may repeat work.")]
 Note = Annotated[str, typer.Option(help="Comment to store with the approval or rejection.")]
+From = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--from", metavar="STEP", help="Step to resume from. Defaults to the steps that failed."
+    ),
+]
+Reuse = Annotated[
+    list[str] | None,
+    typer.Option(metavar="STEP", help="Step to reuse although it has changed. Can be repeated."),
+]
 
 
 @app.command("list")
@@ -200,20 +210,8 @@ def resume(
     context: typer.Context,
     ref: Ref,
     run: Run,
-    steps: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--from",
-            metavar="STEP",
-            help="Step to resume from. Defaults to the steps that failed.",
-        ),
-    ] = None,
-    reuse: Annotated[
-        list[str] | None,
-        typer.Option(
-            metavar="STEP", help="Step to reuse although it has changed. Can be repeated."
-        ),
-    ] = None,
+    steps: From = None,
+    reuse: Reuse = None,
     inputs: Inputs = None,
     force: Force = False,
     dry_run: Annotated[
@@ -284,6 +282,8 @@ def mark_done(
     step_output: Annotated[
         str, typer.Option(help="The output that later steps read, as JSON or text.")
     ] = "",
+    steps: From = None,
+    reuse: Reuse = None,
     force: Force = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -292,7 +292,13 @@ def mark_done(
 
     value = parse_output(text_output(step_output))
     with connected(context) as client:
-        request: types.StepDone = {"note": note, "output": value, "force": force}
+        request: types.StepDone = {
+            "note": note,
+            "output": value,
+            "from": steps or [],
+            "reuse": reuse or [],
+            "force": force,
+        }
         data = client.workflows.mark_step_done(ref, run, step, request)
     _show(data, output)
 
@@ -304,12 +310,20 @@ def skip(
     run: Run,
     step: Step,
     note: Reason,
+    steps: From = None,
+    reuse: Reuse = None,
     force: Force = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Skip a workflow step and continue with the steps after it. A finished run is resumed."""
     with connected(context) as client:
-        data = client.workflows.skip_step(ref, run, step, {"note": note, "force": force})
+        request: types.StepSkip = {
+            "note": note,
+            "from": steps or [],
+            "reuse": reuse or [],
+            "force": force,
+        }
+        data = client.workflows.skip_step(ref, run, step, request)
     _show(data, output)
 
 

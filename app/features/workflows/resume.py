@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
@@ -31,7 +31,7 @@ from engine.core.ids import ExecutionId
 from engine.files.whereabouts import NOTHING_LOST, LostFiles
 from engine.history.queries.history import Queries
 from engine.history.queries.later_runs import later_runs, superseded_work
-from engine.history.queries.run_files import RunFile, files_of, step_runs
+from engine.history.queries.run_files import files_of, step_runs
 from engine.history.readable import Readable
 from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.job import Job
@@ -65,6 +65,7 @@ class ResumeOptions:
         inputs: the inputs that replace those of the finished run.
         marks: the steps that the user now marks as done or skipped.
         is_preview: a sensitive input in `inputs` counts as changed, so that it cannot be guessed.
+        is_one_of_several: other runs of the workflow are repeated too, perhaps before this one.
     """
 
     restart_from: Collection[str] = ()
@@ -72,6 +73,7 @@ class ResumeOptions:
     inputs: Mapping[str, Any] = field(default_factory=dict)
     marks: Mapping[str, StepMark] = field(default_factory=dict)
     is_preview: bool = False
+    is_one_of_several: bool = False
 
 
 class ResumePlan(NamedTuple):
@@ -202,11 +204,12 @@ class ResumePlanner:
         marked = {*work.marks, *repaired}
         values = ResumeValues(self._view, job, past, context)
         sub_runs, sub_risks = self._plan_sub_runs(job, past, values, options)
-        with_files, without_files = self._steps_by_files(past)
-        folder = FolderSinceRun(self._view, job, past, options.reuse, with_files)
+        folder = FolderSinceRun(
+            self._view, job, past, options.reuse, will_change=options.is_one_of_several
+        )
         accepted = [*options.reuse, *marks]
         changes = StepChanges(self._view, job, values, work, accepted, folder.outdated)
-        changes.add_missing_files(without_files)
+        changes.add_missing_files(self._steps_without_files(past))
         # Reusing a step says that no cleanup has undone it, or the steps before it.
         reused = {*options.reuse}.union(*map(graph.preceding, options.reuse))
         repeats_of = partial(
@@ -216,6 +219,7 @@ class ResumePlanner:
             {*filter(work.had_effect, graph.nodes)},
             partial=partly_done(sub_runs),
             requested=options.restart_from,
+            kept=options.reuse,
             marked=marked,
             outdated=outdated_steps(graph, past.steps, past.start.steps).difference(work.marks),
             not_cleaned_up=reused if self._view.rules().has_declared_handlers else graph.nodes,
@@ -227,8 +231,7 @@ class ResumePlanner:
         } | changes.reasons
         # A new mark stands, but a cleanup must follow the setup that is now repeated.
         standing = {node for node in marks if not graph.nodes[node].undoes}
-        followers = folder.followers(repeats.duplicated - changed.keys() - marked)
-        standing |= followers.intersection(options.reuse)
+        standing |= folder.kept
         done = past.checkpoint(graph, sub_runs, changes.relisted)
         checkpoint = done.without(graph, repeats._replace(steps=repeats.steps - standing))
         checkpoint = structs.replace(checkpoint, accepted=tuple(sorted(folder.accepted)))
@@ -239,8 +242,7 @@ class ResumePlanner:
         risks += [*step_risks.of_removed_steps(), *step_risks.of_detached_fallbacks()]
         risks += step_risks.of_duplicates(repeats.duplicated - {*marks} - standing, marked, changed)
         risks += step_risks.of_cleanups(repeats.cleaned_up)
-        risks += folder.risks_of_stored_changes(options.restart_from)
-        risks += folder.risks_of_followers(followers - standing)
+        risks += folder.risks_of_undecided_steps(repeats, [*options.restart_from, *changes.edited])
         risks += folder.risks_of_unkept_changes([*marks, *repeats.recovered])
         risks += losses_in_sub_workflows(self._view, job, past.id, marks)
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changed
@@ -249,14 +251,14 @@ class ResumePlanner:
         steps = preview_steps(graph, checkpoint, reasons)
         return ResumePlan(checkpoint, steps, risks, outdated=sorted(folder.outdated))
 
-    def _steps_by_files(self, past: PastRun) -> tuple[set[str], set[str]]:
-        """Return the successful steps with files, and those with one that is not stored or lost."""
+    def _steps_without_files(self, past: PastRun) -> set[str]:
+        """Return the successful steps with a file that could not be stored, or has been lost."""
         steps = step_runs(self._history, past.id, past.row["replay_of"] or "", past.context.work)
         folders = {step.folder: step.execution_id for step in steps if step.is_success}
         files = files_of(self._history, folders)
         lost = self._lost_files.among([content_of(found) for found in files if found.file.digest])
         missing = (found for found in files if found.file.problem or content_of(found) in lost)
-        return _steps_of(files), _steps_of(missing)
+        return {found.path.partition("/")[0] for found in missing}
 
     def _add_later_runs(self, workflow: Job, past: PastRun) -> tuple[set[str], list[str]]:
         """Add the steps that were repaired separately. Return them, and other repeats as risks."""
@@ -297,7 +299,9 @@ class ResumePlanner:
                 context = inner.context
                 if key in entries:
                     context = values.sub_context(node, entries[key], context)
-                plan = self._plan(job, inner, context, ResumeOptions())
+                plan = self._plan(
+                    job, inner, context, ResumeOptions(is_one_of_several=options.is_one_of_several)
+                )
                 sub_runs.setdefault(node, {})[key] = plan.checkpoint
                 risks += plan.risks
         return sub_runs, risks
@@ -310,10 +314,6 @@ class ResumePlanner:
 
     def _is_deleted(self, run: ExecutionId) -> bool:
         return bool(run) and self._queries.execution(run) is None
-
-
-def _steps_of(files: Iterable[RunFile]) -> set[str]:
-    return {found.path.partition("/")[0] for found in files}
 
 
 def _without_redacted(inputs: Mapping[str, Any], earlier: Mapping[str, Any]) -> dict[str, Any]:

@@ -90,8 +90,8 @@ async def _read_resume(request: Request, job: Job) -> tuple[ResumeOptions, bool]
     body = await read_fields(request, ("from", "reuse", "inputs", "force"))
     options = ResumeOptions(
         inputs=inputs_of(body),
-        restart_from=_step_names(body, "from", job),
-        reuse=_step_names(body, "reuse", job),
+        restart_from=_step_names(body.get("from") or [], "from", job),
+        reuse=_step_names(body.get("reuse") or [], "reuse", job),
     )
     return options, _flag(body, "force")
 
@@ -102,8 +102,8 @@ def _flag(body: Mapping[str, Any], field: str) -> bool:
     return value
 
 
-def _step_names(body: Mapping[str, Any], field: str, job: Job) -> list[str]:
-    names, steps = body.get(field) or [], graph_of(job).nodes
+def _step_names(names: object, field: str, job: Job) -> list[str]:
+    steps = graph_of(job).nodes
     if not isinstance(names, list):
         raise invalid(field, "is not a list", "send a list of step names")
     for index, name in enumerate(names):
@@ -169,7 +169,7 @@ async def mark_step_done(
         services_of(request).view, find_workflow(request, ref, run), node, output
     )
     mark = StepMark(note=body.note, output=output)
-    return await _mark_step(request, ref, run, node, key, mark, force=body.force)
+    return await _mark_step(request, ref, run, node, key, mark, body)
 
 
 @router.post(
@@ -187,11 +187,11 @@ async def skip_step(
     """
     body = await read_model(request, StepSkip)
     mark = StepMark(note=body.note, is_skipped=True)
-    return await _mark_step(request, ref, run, node, key, mark, force=body.force)
+    return await _mark_step(request, ref, run, node, key, mark, body)
 
 
 async def _mark_step(
-    request: Request, ref: str, run: str, node: str, key: str, mark: StepMark, *, force: bool
+    request: Request, ref: str, run: str, node: str, key: str, mark: StepMark, body: StepSkip
 ) -> Reply[WorkflowRun]:
     services, job = services_of(request), find_workflow(request, ref, run)
     state = (await run_document(services, job, run))["node_states"].get(node)
@@ -204,6 +204,10 @@ async def _mark_step(
     elif state.get("note") != mark.note:  # otherwise the request is repeated after the run's end
         if state["status"] in ("success", "reused"):
             raise Refused("CONFLICT", f"step {node} is already done")
-        options = ResumeOptions(marks={node: mark})
-        run = await _resume(request, job, run, key, options, force=force)
+        options = ResumeOptions(
+            marks={node: mark},
+            restart_from=_step_names(body.from_, "from", job),
+            reuse=_step_names(body.reuse, "reuse", job),
+        )
+        run = await _resume(request, job, run, key, options, force=body.force)
     return answer(await run_document(services, job, run))

@@ -28,10 +28,11 @@ class StepChanges:
     """Finds the steps whose results no longer fit, except for those that the user has `accepted`.
 
     Args:
-        outdated: why some steps start afresh in any case.
+        outdated: the steps whose changes to the working folder no longer apply.
 
     Attributes:
         reasons: why each of these steps starts afresh.
+        edited: those of them whose own definition, code or values have changed.
         relisted: the finished fan-outs whose lists have changed. They keep their entries.
     """
 
@@ -42,15 +43,16 @@ class StepChanges:
         values: ResumeValues,
         work: PastWork,
         accepted: Collection[str],
-        outdated: dict[str, str],
+        outdated: Collection[str],
     ):
         self._values, self._work, self._graph = values, work, values.now.graph
         self._paths = {name: _paths_of(view, job, name) for name in self._graph.nodes}
         exempt = {*accepted, *self._graph.undoing.values()}
         steps = [name for name in self._graph.nodes if name not in exempt]
         self._done = [name for name in steps if work.outputs[name] and name not in work.marks]
-        changed = {name: reason for name in steps if (reason := self._change(name))}
-        self.reasons = outdated | changed
+        self.edited = {name: reason for name in steps if (reason := self._change(name))}
+        in_folder = "it writes to the working folder, which is no longer that of its run"
+        self.reasons = dict.fromkeys(outdated, in_folder) | self.edited
         self.relisted = [
             name
             for name in filter(work.is_complete, self._done)

@@ -88,7 +88,7 @@ class Restart(ApiModel):
     from_: list[str] = Field([], alias="from")
     """The steps to resume from. Defaults to the steps that failed."""
     reuse: list[str] = Field([])
-    """Steps to reuse although their definitions or values have changed."""
+    """Steps to reuse although their definitions, values or the working folder have changed."""
     inputs: dict[str, Any] = Field({})
     """Inputs that override those of the earlier run."""
     force: bool = False
@@ -127,6 +127,10 @@ class StepSkip(ApiModel):
     """The reason, for the audit log."""
     force: bool = False
     """Resume a finished run even if that may repeat work."""
+    from_: list[str] = Field([], alias="from")
+    """Further steps that the resume of a finished run repeats, with those after them."""
+    reuse: list[str] = Field([])
+    """Steps that it reuses although they or the working folder have changed."""
 
 
 class StepDone(StepSkip):

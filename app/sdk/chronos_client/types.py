@@ -11200,15 +11200,17 @@ class StepDecision(TypedDict):
     note: NotRequired[str]
 
 
-class StepDone(TypedDict):
-    """Why a workflow step counts as done, and its result."""
-
-    note: str
-    """The reason, for the audit log."""
-    force: NotRequired[bool]
-    """Resume a finished run even if that may repeat work."""
-    output: NotRequired[Any]
-    """The output that later steps read."""
+StepDone = TypedDict(
+    "StepDone",
+    {
+        "note": "str",
+        "force": "NotRequired[bool]",
+        "from": "NotRequired[list[str]]",
+        "reuse": "NotRequired[list[str]]",
+        "output": "NotRequired[Any]",
+    },
+)
+"""Why a workflow step counts as done, and its result."""
 
 
 class StepReference(TypedDict):
@@ -11240,13 +11242,16 @@ class StepRun(TypedDict):
     execution_id: str
 
 
-class StepSkip(TypedDict):
-    """Why a workflow run continues without a step."""
-
-    note: str
-    """The reason, for the audit log."""
-    force: NotRequired[bool]
-    """Resume a finished run even if that may repeat work."""
+StepSkip = TypedDict(
+    "StepSkip",
+    {
+        "note": "str",
+        "force": "NotRequired[bool]",
+        "from": "NotRequired[list[str]]",
+        "reuse": "NotRequired[list[str]]",
+    },
+)
+"""Why a workflow run continues without a step."""
 
 
 class Subscription(TypedDict):

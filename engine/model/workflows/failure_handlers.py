@@ -1,4 +1,4 @@
-"""Finds the failure handlers of which the graph does not show whether they are fallbacks."""
+"""Finds the failure handlers whose `recovers` is missing, or could make a wrong run succeed."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ from engine.model.workflows.workflow import Graph, is_instant_step, runs_after_f
 
 
 def undeclared_fallbacks(graph: Graph) -> dict[str, str]:
-    """Return the handlers without `recovers` whose branch merges again, each with its failed step.
+    """Return the handlers whose branch merges again without `recovers: true` or `false`.
 
-    A mirror that leads on to the load has the same shape as a rollback that leads on to a report.
+    Each comes with its failed step. A mirror that leads on to the load has the same shape as a
+    rollback that leads on to a report. With `until_retry`, a retry would keep the merged work.
     """
 
     def needing_success(step: str) -> list[str]:
@@ -25,7 +26,8 @@ def undeclared_fallbacks(graph: Graph) -> dict[str, str]:
     undeclared = {}
     for failed in graph.nodes:
         for handler in graph.handlers_of(failed):
-            if graph.nodes[handler].recovers is not None or graph.fallbacks_from(handler):
+            declaring = (graph.nodes[name] for name in (handler, *graph.fallbacks_from(handler)))
+            if any(isinstance(step.recovers, bool) for step in declaring):
                 continue
             usual_work = {*filter(is_work, reachable(needing_success(failed), needing_success))}
             # A handler that also follows a success only reports the result, whatever it is.

@@ -37,6 +37,7 @@ def steps_to_repeat(
     *,
     partial: Collection[str] = (),
     requested: Collection[str] = (),
+    kept: Collection[str] = (),
     changed: Collection[str] = (),
     marked: Collection[str] = (),
     outdated: Collection[str] = (),
@@ -50,14 +51,16 @@ def steps_to_repeat(
         effective: the steps of which any part succeeded or may have, including compensations.
         partial: the failed steps whose sub-workflows did some of their work.
         requested: the steps that the user wants repeated.
+        kept: the steps that the user wants to keep, even after a requested one.
         changed: the steps that would be given another definition or other values.
         marked: the steps that a user marked as done, skipped or repaired separately.
         outdated: the steps that a retry would have repeated, if it had reached them.
         not_cleaned_up: the steps that no cleanup step has undone, unless it names them.
     """
     begun = {*effective, *partial}
-    recovered = _recovered_steps(graph, failed, begun.union(marked) - _undone_steps(graph, begun))
-    recovered -= graph.with_descendants(requested)
+    standing = begun.union(marked) - _undone_steps(graph, begun)
+    recovered = _recovered_steps(graph, failed, standing) - graph.with_descendants(requested)
+    recovered |= _recovered_steps(graph, failed, standing.intersection(kept))
     finished = {*effective, *marked}.difference(failed) | recovered
     failed = {*failed} - recovered
     unblocked = {
@@ -66,7 +69,10 @@ def steps_to_repeat(
     affected = graph.with_descendants([*failed, *outdated, *(unblocked - finished)])
     expected = graph.with_descendants(requested) | _reactions(graph, affected, finished, outdated)
     undone = {name for name, compensation in graph.undoing.items() if compensation in begun}
-    repeated = expected | graph.with_descendants([*undone, *changed])
+    # The work after such a handler was done without the failed step.
+    handlers = (handler for name in failed for handler in graph.handlers_of(name))
+    unrecovering = [name for name in handlers if graph.nodes[name].recovers is False]
+    repeated = expected | graph.with_descendants([*undone, *changed, *unrecovering])
     unconfirmed, cleaned_up = begun.difference(marked, not_cleaned_up), dict[str, str]()
     while True:  # a repeated step can in turn need what another cleanup step has undone
         running = affected | repeated

@@ -67,11 +67,14 @@ class WorkingFolderView(BaseView):
                 commits += tuple((layer.changes.layer,) for layer in failures)
             return commits
 
-    def steps_with_outdated_folder(self, job_id: JobId, run_id: ExecutionId) -> Collection[str]:
+    def steps_with_outdated_folder(
+        self, job_id: JobId, run_id: ExecutionId, *, will_change: bool
+    ) -> Collection[str]:
         """Return the steps of an ended run whose changes to the folder no longer apply."""
         with self._lock:
-            folder = self._state.folders.get(job_id)
-            return folder.outdated_steps(run_id) if folder else ()
+            if (folder := self._state.folders.get(job_id)) is None:
+                return ()
+            return [*folder.writers] if will_change else folder.outdated_steps(run_id)
 
     def builds_on_success(self, job_id: JobId, run_id: ExecutionId) -> bool:
         """Return whether a failed run has reused steps whose changes the folder already has."""

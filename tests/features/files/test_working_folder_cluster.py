@@ -244,9 +244,9 @@ def test_a_repair_repeats_a_step_whose_files_another_day_has_replaced(project, t
     project.repair("repeated", "--date", day(2))
     preview = project.ctl("workflow", "resume", "repeated", failed["id"], "--dry-run").output
     assert "working folder" in preview
-    preview = project.ctl("repair", "repeated", "--since", "5d", "--dry-run").output
+    preview = project.ctl("repair", "repeated", "--since", "5d", "--force", "--dry-run").output
     assert "repeats extract" in preview
-    project.repair("repeated", "--since", "5d")
+    project.repair("repeated", "--since", "5d", "--from", "extract")
     assert (tmp_path / "published").read_text() == f"{day(2)} {day(2)}\n{day(3)} {day(3)}\n"
     assert stored(project, "repeated", "all").split() == [day(2), day(3)]
 
@@ -270,15 +270,20 @@ def nights(project, tmp_path, name, first, second, failing, **between):
 def test_a_repair_repeats_a_step_that_had_left_its_file_unchanged(project, tmp_path):
     extract = f"if [ $CHRONOS_DATE = {day(2)} ]; then echo order; fi > batch.csv"
     nights(project, tmp_path, "batches", extract, "cat batch.csv >> ledger.csv", failing=3)
-    project.repair("batches", "--since", "5d")
+    project.repair("batches", "--since", "5d", "--force")
     assert stored(project, "batches", "ledger.csv") == "order\n"
 
 
-def test_a_repair_reuses_a_step_that_never_writes_to_the_folder(project, tmp_path):
-    send = f"echo $CHRONOS_DATE >> {tmp_path}/sent"
-    nights(project, tmp_path, "sending", send, "echo x >> n", failing=3)
-    project.repair("sending", "--since", "5d")
-    assert (tmp_path / "sent").read_text().split() == [day(4), day(3), day(2)]
+def test_a_repair_of_several_nights_asks_although_the_folder_is_still_unchanged(project, tmp_path):
+    project.apply(two_steps("several", tmp_path))
+    (tmp_path / "fail").touch()
+    for ago in (3, 2):
+        project.try_ctl("job", "run", "several", "--date", day(ago), "--wait", "1m")
+    (tmp_path / "fail").unlink()
+    repair = ("repair", "several", "--since", "5d", "--yes", "--wait")
+    assert "choose for extract" in project.try_ctl(*repair).output
+    project.ctl(*repair, "--from", "extract")
+    assert stored(project, "several", "all").split() == [day(3), day(2)]
 
 
 def test_a_repair_reads_the_state_of_the_last_load_again(project, tmp_path):
@@ -289,17 +294,60 @@ def test_a_repair_reads_the_state_of_the_last_load_again(project, tmp_path):
         "then echo $d | tee loaded >> ledger; fi; done"
     )
     nights(project, tmp_path, "watermark", read, load, failing=3)
-    project.repair("watermark", "--since", "5d")
+    assert (
+        "choose for first"
+        in project.try_ctl("repair", "watermark", "--since", "5d", "--yes").output
+    )
+    project.repair("watermark", "--since", "5d", "--from", "first")
     assert stored(project, "watermark", "ledger").split() == [day(4), day(3), day(2)]
 
 
 def test_a_repair_asks_before_it_repeats_work_outside_the_folder(project, tmp_path):
     mail = f"echo $CHRONOS_DATE >> {tmp_path}/sent"
     runs = nights(project, tmp_path, "mailing", "echo x >> rows", "true", failing=3, mail=mail)
-    assert "--reuse STEP" in project.try_ctl("repair", "mailing", "--since", "5d", "--yes").output
-    project.ctl("workflow", "resume", "mailing", runs[3], "--reuse", "mail")
+    assert (
+        "choose for first, mail"
+        in project.try_ctl("repair", "mailing", "--since", "5d", "--yes").output
+    )
+    choices = ("--from", "first", "--reuse", "mail")
+    project.ctl(
+        "workflow", "mark-done", "mailing", runs[3], "second", "--note", "by hand", *choices
+    )
     wait_for(lambda: stored(project, "mailing", "rows") == "x\n" * 3)
     assert (tmp_path / "sent").read_text().split() == [day(4), day(3), day(2)]
+
+
+def test_a_kept_fallback_keeps_its_failed_step_from_running(project, tmp_path):
+    fail, sent = tmp_path / "fail", tmp_path / "sent"
+    invoice = {"type": "script", "config": {"run": f"echo invoice >> {sent}"}, "recovers": True}
+    steps = {
+        "load": "echo x >> rows",
+        "card": f"! [ -e {fail} ] && echo card >> {sent}",
+        "invoice": invoice,
+        "ship": f"! [ -e {fail} ]",
+    }
+    document = workflow("billing", "load>card", "card>ship", "invoice>ship", **steps)
+    project.apply(document | {"edges": [*document["edges"], "card -> invoice: failure"]})
+    fail.touch()
+    failed = project.run("billing")["id"]
+    fail.unlink()
+    project.succeed("billing")
+    project.ctl(
+        "workflow",
+        "resume",
+        "billing",
+        failed,
+        "--from",
+        "load",
+        "--reuse",
+        "invoice",
+        "--wait",
+        "1m",
+    )
+    assert (sent.read_text().split(), stored(project, "billing", "rows")) == (
+        ["invoice", "card"],
+        "x\nx\n",
+    )
 
 
 def test_a_marked_fan_out_keeps_the_files_of_its_finished_entries(project):
@@ -330,7 +378,7 @@ def test_a_later_step_of_an_earlier_success_is_repeated_without_its_rows(project
         project, tmp_path, "again-late", "echo x >> rows", "wc -l < rows > count", failing=0
     )
     resume = ("workflow", "resume", "again-late", runs[4], "--from", "second")
-    assert "may add the same data twice" in project.try_ctl(*resume).output
+    assert "already has what first wrote" in project.try_ctl(*resume).output
     project.ctl(*resume, "--reuse", "first")
     assert ended(project.node, project.latest("again-late")["id"])["status"] == "success"
     assert stored(project, "again-late", "rows") == "x\n" * 3
@@ -360,7 +408,7 @@ def test_a_repair_repeats_a_step_that_has_read_a_log_which_has_grown_since(proje
     project.try_ctl("job", "run", "listing", "--date", day(3), "--wait", "1m")
     (tmp_path / "fail").unlink()
     project.repair("listing", "--date", day(2))
-    project.repair("listing", "--since", "5d")
+    project.repair("listing", "--since", "5d", "--from", "load")
     orders = [stored(project, "listing", f"{day(ago)}.csv").split() for ago in (4, 3, 2)]
     assert orders == [["a"], [], ["b"]]
 
@@ -376,7 +424,7 @@ def test_a_repair_does_not_add_the_lines_of_a_log_that_each_run_downloads(projec
             fail.touch()
         project.try_ctl("job", "run", "fetching", "--date", day(ago), "--wait", "1m")
         fail.unlink(missing_ok=True)
-    project.repair("fetching", "--since", "5d")
+    project.repair("fetching", "--since", "5d", "--from", "fetch")
     assert stored(project, "fetching", "access.log").split() == [*"abcd"]
 
 
@@ -392,7 +440,7 @@ def test_a_repair_repeats_a_step_whose_partition_another_run_has_written(project
     project.try_ctl("job", "run", "parts", "--date", day(3), "--wait", "1m")
     (tmp_path / "fail").unlink()
     project.repair("parts", "--date", day(2))
-    project.repair("parts", "--since", "5d")
+    project.repair("parts", "--since", "5d", "--force")
     assert project.ctl("job", "folder", "parts").stdout.count(f"sales/{day(3)}/") == 1
 
 

@@ -131,6 +131,19 @@ async def test_a_resume_tries_an_optional_step_again(workflows):
     assert (run["status"], sorted(workflows.called)) == ("success", ["copy", "other", "pub"])
 
 
+async def test_a_resume_repeats_the_work_that_went_on_without_the_failed_step(workflows):
+    await create(workflows, MIRRORED, mirror={"recovers": False, "undoes": []})
+    await workflows.resume(await workflows.start(broken=["copy"]))
+    assert workflows.called == ["copy", "load"]
+
+
+async def test_a_branch_that_merges_again_cannot_recover_until_a_retry(client):
+    nodes = nodes_of(MIRRORED, mirror={"recovers": "until_retry"})
+    document = {"name": "nightly", "nodes": nodes, "edges": MIRRORED.split(", ")}
+    response = await client.post("/api/v1/workflows", json=document)
+    assert (response.status_code, "mirror.recovers" in response.text) == (400, True)
+
+
 async def test_only_the_step_after_a_failure_edge_can_recover(client):
     nodes = {"copy": call("copy"), "tidy": call("tidy", **RECOVERS)}
     document = {"name": "nightly", "nodes": nodes, "edges": ["copy -> tidy: complete"]}

@@ -79,8 +79,7 @@ async def test_a_new_build_is_tested_and_approved_again(workflows, client):
 
 async def test_a_step_that_got_past_a_failure_is_reused(workflows):
     nodes = {name: call(name) for name in "az"} | {"pay": call("pay", condition="any_success")}
-    nodes["b"] = call("b", recovers=False)
-    await workflows.create(nodes, "a -> b: failure", "a -> pay", "b -> pay", "pay -> z")
+    await workflows.create(nodes | {"b": call("b")}, "a -> pay", "b -> pay", "pay -> z")
     await workflows.resume(await workflows.start(broken="az"))
     assert workflows.called == ["a", "z"]
 
