@@ -1,4 +1,4 @@
-"""What a resume must repeat, or ask about, because another run has changed the working folder.
+"""The choices that a resume needs once another run has changed the working folder.
 
 Neither reusing nor repeating a finished step is safe then. It may have read the folder, and it may
 have sent a mail, and Chronos sees neither. So the user decides about each.
